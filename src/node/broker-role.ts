@@ -39,7 +39,7 @@ import type { MemoryShare } from "../platform/world/memory-budget.js";
 import { ClientMemory } from "../broker/server/memory/client-memory.js";
 import { FetchSessions } from "../broker/server/fetch/sessions.js";
 import { openLogDirectories } from "../broker/replication/log-directories.js";
-import { crashReport, forgetCrash } from "../broker/replication/report-crash.js";
+import { crashReport, forgetCrash, previousBrokerEpoch } from "../broker/replication/report-crash.js";
 import { ReplicaManager } from "../broker/replication/replica-manager.js";
 import type { ReplicasInspection } from "../broker/replication/request-types.js";
 import { CORDONED, coversAll } from "../controller/metadata/cordon.js";
@@ -317,7 +317,7 @@ export async function startBroker(
     cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),
     ...(config.exposure?.isRejected === true ? { exposed: config.exposure.why } : {}),
     // Epoch 0 admits a broker that was excluded from a takeover. Without logs, it has no conflicting records.
-    previousBrokerEpoch: directories.recovery.found === 0 ? 0n : (directories.online[0]?.previousBrokerEpoch ?? -1n),
+    previousBrokerEpoch: directories.recovery.found === 0 ? 0n : previousBrokerEpoch(directories),
     cleanShutdown: wasClean(),
     get crash() {
       return crashReport(directories);
@@ -362,7 +362,7 @@ export async function startBroker(
       await closed;
       services.authenticator.close();
       await Promise.all([tier.close(), replicas.close()]);
-      await directories.each((one) => one.close(coordination.brokerEpoch ?? -1n));
+      await directories.each((one) => one.close(coordination.confirmedEpoch ?? one.previousBrokerEpoch));
     },
   };
 }

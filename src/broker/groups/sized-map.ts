@@ -99,6 +99,15 @@ export class SizedMap<Key, Value> implements Map<Key, Value> {
     return existed;
   }
 
+  getOrInsert(key: Key, value: Value): Value {
+    return this.getOrInsertComputed(key, () => value);
+  }
+
+  getOrInsertComputed(key: Key, create: (key: Key) => Value): Value {
+    if (!this.has(key)) this.set(key, create(key));
+    return this.get(key) as Value; // the key exists
+  }
+
   clear(): void {
     this.#map = null;
     this.#bytes = 0;

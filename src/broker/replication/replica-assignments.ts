@@ -133,11 +133,8 @@ export class ReplicaAssignments {
     );
     if (missing.length > 0) {
       this.#reportedMissingIn = own.epoch;
-      this.world.logger.error(
-        { partitions: missing.length },
-        "logs missing on disk: these replicas leave the ISR and are fetched again",
-      );
-      return coordination.reportLost(missing);
+      this.world.logger.error({ partitions: missing.length }, "logs missing on disk: these replicas leave the ISR");
+      return coordination.reportLost(missing.map((one) => this.disks.describeLoss(image, one)));
     }
     this.#registered = true;
     this.disks.begin(image);
@@ -163,8 +160,11 @@ export class ReplicaAssignments {
     const all = [...names].some((name) => name.startsWith("broker/"));
     for (const replica of this.replicas.all) {
       if (!all && !names.has(`topic/${replica.topic}`)) continue;
-      if (replica.role.name === "leader")
-        replica.role.view.minIsr = this.#minIsr(replica.topic, replica.role.view.replicationFactor);
+      if (replica.role.name === "leader") {
+        const { view } = replica.role;
+        view.minIsr = this.#minIsr(replica.topic, view.replicationFactor);
+        view.isrMayChange ||= view.hasEligibleOutsideIsr; // the ISR may now be large enough to accept
+      }
       this.replicas.configure(replica);
     }
     if (all) this.proposals.onSettings();
@@ -313,19 +313,12 @@ export class ReplicaAssignments {
   }
 
   #goOffline(replica: Replica, p: PartitionImage): void {
-    const { leader, leaderEpoch, replicas, isr, elr } = p;
+    const { leader, leaderEpoch, replicas, isr } = p;
     this.#endLeadership(replica);
     this.fetchers.unfollow(replica);
     replica.goOffline(leaderEpoch);
     if (this.disks.withheld.has(p)) return; // this assignment may have been queued before the replica was withheld
-    const { coordination } = this.parts;
-    const { topicId, partition, log } = replica;
-    if (isr.length + elr.length === 0)
-      coordination.reportEnds([
-        { topicId, partition, lastEpoch: log.lastEpoch, end: replica.reportedEnd(log.durableEnd) },
-      ]);
-    // Regardless of unchecked replicas: metadata that an older controller has relayed may lack their marks.
-    else if (leader === null && replicas.length > 1) reportLeaderless(this.parts, replica);
+    if (leader === null && (replicas.length > 1 || isr.length === 0)) reportLeaderless(this.parts, replica);
   }
 
   /**

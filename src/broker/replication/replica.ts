@@ -13,7 +13,6 @@ import {
   type Uuid,
 } from "../../platform/base/branded-id-types.js";
 import type { PartitionImage } from "../../controller/metadata/image-interfaces.js";
-import { slowReplicas } from "../../controller/metadata/replica-disk-condition.js";
 import type { PartitionLog } from "../log/partition-log.js";
 import { LeaderVerification } from "./follower/leader-verification.js";
 import {
@@ -21,7 +20,7 @@ import {
   checkLeader,
   makeLeaderView,
   onOwnAppend,
-  settleIsr,
+  onPartitionState,
   type LeaderView,
 } from "./leader/isr-and-watermark-rules.js";
 import { countIsrChange, type TopicTraffic } from "./topic-client-traffic-counters.js";
@@ -379,7 +378,7 @@ export class Replica {
   onIsr(image: PartitionImage): void {
     assert(this.role.name === "leader", "only a leader has an ISR");
     const before = this.role.view.isr.length;
-    settleIsr(this.role.view, image, slowReplicas(image));
+    onPartitionState(this.role.view, image);
     countIsrChange(this.traffic, before, this.role.view.isr.length);
     this.progressed();
   }

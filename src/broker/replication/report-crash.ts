@@ -13,6 +13,12 @@ export function crashReport({ online }: Pick<LogDirectories, "online">): CrashRe
   return { discarded: lists.includes("all") || discarded.length > DISCARDED_MAX ? "all" : discarded };
 }
 
+/** The oldest broker epoch that a clean shutdown recorded, because one of several disks may be an older copy. */
+export function previousBrokerEpoch({ online }: Pick<LogDirectories, "online">): bigint {
+  const epochs = online.map((directory) => directory.previousBrokerEpoch).filter((epoch) => epoch >= 0n);
+  return epochs.reduce((a, b) => (b < a ? b : a), epochs[0] ?? -1n);
+}
+
 /** Call this once the broker is unfenced: by then, the metadata has committed the report. */
 export function forgetCrash(directories: LogDirectories): Promise<void> {
   return directories.each(({ crash }) => crash.clear());

@@ -6,28 +6,25 @@ import type { Replica } from "./replica.js";
 
 type Parts = Pick<ReplicaManagerParts, "coordination" | "directories">;
 
-/** An omitted range can only make this replica lead and wait for a repair, which loses no record. */
-const TORN_RANGES_MAX = 8;
+/** The election does not notice that a log continues another one after more leader changes than this. */
+const EPOCHS_MAX = 32;
 
-/** @param upTo the earlier leader epoch whose end offset is reported */
-export function reportLeaderless({ coordination, directories }: Parts, replica: Replica, upTo?: number): void {
+export function reportLeaderless({ coordination }: Parts, replica: Replica): void {
   const { topicId, partition, log } = replica;
-  const { lastEpoch } = log;
   const { ranges, tornFrom } = log.repair;
-  upTo ??= lastEpoch - 1;
+  // A torn write is not corruption, because it is truncated if no replica can complete it.
+  const lastCorrupt = ranges.findLast(({ next }) => next <= (tornFrom ?? Infinity));
   coordination.reportLeaderless({
     topicId,
     partition,
     leaderEpoch: replica.epoch as Epoch,
-    lastEpoch,
+    lastEpoch: log.lastEpoch,
     end: replica.reportedEnd(log.end),
-    // A torn write is not corruption, because it is truncated if no replica can complete it.
-    lastCorrupt: ranges.findLast(({ next }) => next <= (tornFrom ?? Infinity)),
-    torn: tornFrom === null ? undefined : ranges.filter(({ next }) => next > tornFrom).slice(0, TORN_RANGES_MAX),
+    lastCorrupt,
+    isTorn: tornFrom !== null && lastCorrupt === undefined,
     highWatermark: replica.highWatermark,
-    earlier: upTo >= 0 ? { upTo, ...log.endOfEpoch(upTo as Epoch) } : undefined,
-    start: replica.tier === null ? log.durableStart : undefined,
-    hasDiscarded: directories.slotOf(log).online?.crash.hasDiscarded(log),
+    epochs: log.parts.state.epochs.entries.slice(-EPOCHS_MAX),
+    start: replica.tier === null ? log.start : undefined,
   });
 }
 
@@ -45,5 +42,5 @@ export async function answerLeaderless(parts: Parts, replica: Replica, question:
     replica.raiseHighWatermark(question.start); // only committed records are deleted
     await directories.attend(log, log.raiseStart(offset(question.start)));
   }
-  if (isCurrent()) reportLeaderless(parts, replica, question.epoch);
+  if (isCurrent()) reportLeaderless(parts, replica);
 }

@@ -43,7 +43,8 @@ export class ActiveController {
   readonly #comparisons: LogComparisons;
 
   constructor(world: World, parts: ActiveControllerParts) {
-    const { log, context, host } = parts;
+    const { log, host } = parts;
+    const context: DecideContext = { ...parts.context, isHeard: (id) => this.sessions.isHeard(id) };
     const lifecycle = new BrokerLifecycle(world, log, context, parts.blockPartitions ?? BLOCK_PARTITIONS, {
       onFenced: (id, epoch, position) => this.sessions.onFenced(id, epoch, position),
       onUnfenced: (id, epoch) => {
@@ -75,7 +76,6 @@ export class ActiveController {
 
   /** Called when this controller has been elected and has loaded the metadata. */
   begin(): void {
-    this.sessions.begin();
     this.lifecycle.begin();
     this.stops.begin();
     this.#rebalance.begin();

@@ -3,6 +3,7 @@
  * and a metadata stream to any controller. In ZooKeeper mode, the active controller opens one stream for both.
  */
 import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { ElectionWait } from "../../platform/base/election-wait.js";
 import type { FeedMessage } from "../metadata/stream-to-brokers.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { RpcAddress } from "../../platform/world/rpc.js";
@@ -15,7 +16,7 @@ import type {
   LeaderlessEnd,
   LeaderlessQuestion,
   LeaderMove,
-  LogEnd,
+  TopicIdPartition,
 } from "./broker-facing-interface.js";
 import type { Registering } from "./decide/broker-lifecycle-records.js";
 import type { OlderCommand } from "./legacy-admin-commands.js";
@@ -40,8 +41,8 @@ export interface Heartbeat {
   readonly wish?: ShutdownWish;
   /** The broker supports `unconfirmed` in responses. Older builds do not. */
   readonly takesUnconfirmed?: true;
-  /** The broker's log end offsets for partitions without an eligible leader. */
-  readonly ends: readonly LogEnd[];
+  /** Unused, but a controller on 0.6.0 requires it. */
+  readonly ends: readonly [];
   /** Older builds omit and ignore it. */
   readonly report?: PeerReport;
 }
@@ -59,14 +60,15 @@ export type BrokerRequest =
   | ({ readonly kind: "register"; readonly broker: Registering; readonly applied?: bigint } & Parts)
   | ({ readonly kind: "heartbeat" } & Heartbeat)
   /**
-   * A request has only one of `changes`, `conditions` and `ends`. Older builds ignore the last two, whereas a new
-   * request kind would make them close the session.
+   * A request has only one of `changes`, `conditions`, `ends` and `waitsOf`. A controller on 0.6.0 ignores the last,
+   * whereas a new request kind would make it close the session.
    */
   | {
       readonly kind: "alter-isr";
       readonly changes: readonly IsrChange[];
       readonly conditions?: readonly ConditionReport[];
       readonly ends?: readonly LeaderlessEnd[];
+      readonly waitsOf?: readonly TopicIdPartition[];
     }
   | { readonly kind: "admin"; readonly command: AdminCommand | OlderCommand | VoterCommand }
   | { readonly kind: "producer-ids" }
@@ -129,7 +131,11 @@ export type ControllerResponse =
       readonly conditions?: true;
     } & Parts)
   | HeartbeatResponse
-  | { readonly kind: "alter-isr"; readonly outcomes: readonly IsrOutcome[] }
+  | {
+      readonly kind: "alter-isr";
+      readonly outcomes: readonly IsrOutcome[];
+      readonly waits?: readonly (ElectionWait | null)[];
+    }
   /** The command's records were committed at or before `position`. */
   | { readonly kind: "admin"; readonly reply: AdminReply; readonly position: bigint }
   | { readonly kind: "producer-ids"; readonly first: bigint; readonly count: number }
@@ -210,7 +216,6 @@ function isValid(request: BrokerRequest): boolean {
       return (
         typeof request.applied === "bigint" &&
         [request.stopping, request.hanging ?? false].every((one) => typeof one === "boolean") &&
-        list(request.ends) &&
         (request.report === undefined || isPeerReport(request.report)) &&
         isWish(request.wish)
       );
@@ -219,7 +224,8 @@ function isValid(request: BrokerRequest): boolean {
         list(request.changes) &&
         request.changes.every((change) => list(change.isr)) &&
         list(request.conditions ?? []) &&
-        list(request.ends ?? [])
+        list(request.ends ?? []) &&
+        list(request.waitsOf ?? [])
       );
     case "admin":
       return (

@@ -6,6 +6,7 @@
  * for equality.
  */
 import type { Epoch, NodeId, Uuid } from "../../platform/base/branded-id-types.js";
+import type { ElectionWait } from "../../platform/base/election-wait.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
 import type { ImageChanges, ListenerImage, MetadataImage } from "../metadata/image-interfaces.js";
 import type { ReplicaCondition } from "../metadata/replica-disk-condition.js";
@@ -24,6 +25,8 @@ export interface Coordination {
   start(broker: BrokerRegistration): void;
   /** The epoch of the current registration, or null before the first registration. */
   readonly brokerEpoch: bigint | null;
+  /** The epoch of the last registration that the controller has confirmed. It outlives the session. */
+  readonly confirmedEpoch: bigint | null;
   /** True while the broker is unfenced and its lease from the last successful heartbeat has not expired. */
   readonly leased: boolean;
   /**
@@ -86,17 +89,9 @@ export interface Coordination {
    * Reports replicas that lost data, so that the controller removes them from the ISR and ELR. The report is part of
    * registration, so a registered broker registers again, and is not unfenced until then.
    */
-  reportLost(partitions: readonly TopicIdPartition[]): void;
+  reportLost(partitions: readonly LostReplica[]): void;
   /** The local metadata may not yet include the registration with the latest report of losses. */
   readonly isReportingLoss: boolean;
-
-  /**
-   * Reports log end offsets for partitions without an eligible leader (empty ISR and ELR). Once all replicas have
-   * reported, the controller elects the replica with the largest (last epoch, end offset), rather than the first to
-   * return. Reports are resent in each session, and a later report for a partition replaces the earlier one. An empty
-   * log has epoch -1 and end offset 0.
-   */
-  reportEnds(partitions: readonly LogEnd[]): void;
 
   /**
    * Reports the log end offset of a replica whose partition has no leader, in case the controller must
@@ -105,6 +100,15 @@ export interface Coordination {
   reportLeaderless(end: LeaderlessEnd): void;
   /** Set by a broker that has logs. The controller repeats a question until a report answers it. */
   onLeaderlessQuestion?: (question: LeaderlessQuestion) => void;
+
+  /**
+   * Asks the controller what the elections of at most 10,000 partitions wait for.
+   * @returns one entry per partition, which is null if it has a leader; or null if the controller does not answer
+   */
+  describeElections(
+    partitions: readonly TopicIdPartition[],
+    deadlineMs: number,
+  ): Promise<readonly (ElectionWait | null)[] | null>;
 
   /** Set by a broker that has logs. */
   drainer?: Drainer;
@@ -122,6 +126,11 @@ export interface Coordination {
 export interface TopicIdPartition {
   readonly topicId: Uuid;
   readonly partition: number;
+}
+
+export interface LostReplica extends TopicIdPartition {
+  /** The log had records, and its whole directory is gone. */
+  readonly isMissing?: true;
 }
 
 export interface LeaderMove extends TopicIdPartition {
@@ -163,32 +172,26 @@ export interface ConditionReport extends TopicIdPartition {
   readonly hasLog?: true;
 }
 
-/** A replica's last leader epoch and log end offset. */
-export interface LogEnd extends TopicIdPartition {
-  readonly lastEpoch: number;
-  readonly end: number;
-}
-
-export interface LeaderlessEnd extends LogEnd {
+/** A replica's log, while its partition has no leader. An empty log has epoch -1 and end offset 0. */
+export interface LeaderlessEnd extends TopicIdPartition {
   /** The leader epoch in which the partition has no leader. The log may change in a later one. */
   readonly leaderEpoch: Epoch;
+  readonly lastEpoch: number;
+  readonly end: number;
   /** The log's last corrupt offset range. Absent if none is known. */
   readonly lastCorrupt?: { readonly base: number; readonly next: number } | undefined;
-  /** The first corrupt offset ranges that may be torn writes. */
-  readonly torn?: readonly { readonly base: number; readonly next: number }[] | undefined;
+  /** Whether the log has corrupt ranges, all of which may be writes that a power loss has torn. */
+  readonly isTorn?: boolean | undefined;
   readonly highWatermark?: number | undefined;
-  /** The log's highest leader epoch that is at most `upTo`, and its end offset. */
-  readonly earlier?: { readonly upTo: number; readonly epoch: number; readonly end: number } | undefined;
-  /** The durable log start offset. Absent for a tiered partition, whose start is in the metadata. */
+  /** The log's newest leader epochs, oldest first. */
+  readonly epochs?: readonly { readonly epoch: number; readonly start: number }[] | undefined;
+  /** Absent for a tiered partition, whose start is in the metadata. */
   readonly start?: number | undefined;
-  /** Whether this process's recovery discarded data of the log. */
-  readonly hasDiscarded?: boolean | undefined;
 }
 
-/** Asks a replica to raise its log start offset to `start`, and to report again with the end offset of `epoch`. */
+/** Asks a replica to raise its log start offset to `start`, and to report again. */
 export interface LeaderlessQuestion extends TopicIdPartition {
   readonly leaderEpoch: Epoch;
-  readonly epoch: number;
   readonly start: number;
 }
 
@@ -220,9 +223,10 @@ export interface BrokerRegistration {
   readonly logDirs?: readonly string[];
   /** Explains why the ACLs could be bypassed through unprotected controllers. If set, a new cluster does not start. */
   readonly exposed?: string;
-  readonly previousBrokerEpoch: bigint; // -1n if unknown, 0n after a takeover or without logs
+  /** The oldest broker epoch that a clean shutdown recorded: -1n if none, 0n after a takeover or without logs. */
+  readonly previousBrokerEpoch: bigint;
   readonly cleanShutdown: boolean;
-  /** Set if the broker has crashed since it was last unfenced. Older builds omit and ignore it. */
+  /** Set if the broker has crashed since it was last unfenced. */
   readonly crash?: CrashReport | null;
 }
 

@@ -3,9 +3,6 @@ import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { within } from "../../platform/world/promise-timeout.js";
 import type { World } from "../../platform/world/world.js";
 import type { Publisher } from "../metadata/stream-to-brokers.js";
-import type { LogEnd } from "./broker-facing-interface.js";
-import { recoverRecords } from "./decide/elections.js";
-import { ReportedLogEnds } from "./decide/reported-log-ends.js";
 import type { Heartbeat, HeartbeatResponse } from "./broker-controller-messages.js";
 import type { DecisionLog } from "./metadata-storage-interface.js";
 import type { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
@@ -43,24 +40,12 @@ export interface HeartbeatParts {
 }
 
 export class BrokerHeartbeats {
-  readonly #ends = new ReportedLogEnds();
-
   /** @param brokers the brokers that currently have a session */
   constructor(
     readonly world: World,
     readonly parts: HeartbeatParts,
     readonly brokers: ReadonlyMap<NodeId, BrokerProgress>,
   ) {}
-
-  /** The number of leaderless partitions that are waiting for replicas to report their log end offsets. */
-  get waitingForEnds(): number {
-    return this.#ends.size;
-  }
-
-  /** Called when this controller becomes active. */
-  begin(): void {
-    this.#ends.clear();
-  }
 
   /** Records that the broker was fenced or lost leadership at `position`, which it must apply to be unfenced. */
   onFenced(id: NodeId, epoch: bigint, position: bigint): void {
@@ -83,7 +68,6 @@ export class BrokerHeartbeats {
     broker.applied = heartbeat.applied;
     const known = log.newest?.broker(id);
     const { position } = log.image;
-    for (const one of heartbeat.ends) this.#noteEnd({ id, brokerEpoch: broker.epoch }, one);
     if ((heartbeat.stopping || heartbeat.hanging === true) && known?.fenced === false) {
       if (broker.stopped === null) this.#stop(broker, id, heartbeat.stopping ? "ends" : "hangs");
       const safeToStop = typeof broker.stopped === "bigint" && this.#isAppliedByAll(id, broker.stopped);
@@ -126,16 +110,5 @@ export class BrokerHeartbeats {
     // On null, the next heartbeat retries.
     const stopping = this.parts.lifecycle.stop(id, why).then((position) => (broker.stopped = position));
     this.world.own(stopping, `moving the leaders of broker ${id}`);
-  }
-
-  #noteEnd(from: { readonly id: NodeId; readonly brokerEpoch: bigint }, one: LogEnd): void {
-    const { log } = this.parts;
-    const ends = this.#ends.note(log.newest, from, one);
-    if (ends === null) return;
-    const recovery = log.decide((image) => ({
-      records: recoverRecords(image, one.topicId, one.partition, ends),
-      reply: null,
-    }));
-    this.world.own(recovery, "electing a leader where no replica is eligible");
   }
 }

@@ -7,6 +7,7 @@
  *          ▲                         └────────lost──────────┘
  */
 import type { NodeId } from "../../platform/base/branded-id-types.js";
+import type { ElectionWait } from "../../platform/base/election-wait.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
 import type { Advance } from "../metadata/image-follower.js";
 import { FEATURE_LEVEL } from "../metadata/records.js";
@@ -27,7 +28,7 @@ import type {
   IsrOutcome,
   LeaderlessEnd,
   LeaderlessQuestion,
-  LogEnd,
+  LostReplica,
   SessionState,
   TopicIdPartition,
 } from "./broker-facing-interface.js";
@@ -66,7 +67,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
   readonly #heartbeats: HeartbeatSender;
   readonly #leaderless: LeaderlessEndReports;
   readonly #unserved: RepeatingWarning;
-  #lost: readonly TopicIdPartition[] = [];
+  #lost: readonly LostReplica[] = [];
   #updatesDirectories = false;
   #broker: BrokerRegistration | null = null;
   #call: RequestMultiplexer | null = null;
@@ -76,6 +77,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
   #state: SessionState = "registering";
   #hasImage = false;
   #closed = false;
+  confirmedEpoch: bigint | null = null;
   keepsConditions = true;
   drainer?: Drainer;
   onLeaderlessQuestion?: (question: LeaderlessQuestion) => void;
@@ -195,7 +197,6 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
       open: this.#call?.open ?? 0,
       /** The number of callers that are waiting for a session or for metadata. */
       waiting: this.#registered.waiting + this.#caller.waiting,
-      ends: this.#heartbeats.ends.size,
       lost: this.#lost.length,
     };
   }
@@ -251,7 +252,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
    * Losses are reported with a registration, so a broker that has registered already registers again. An empty list
    * only updates its directories.
    */
-  reportLost(partitions: readonly TopicIdPartition[]): void {
+  reportLost(partitions: readonly LostReplica[]): void {
     this.#lost = [...this.#lost, ...partitions];
     this.#updatesDirectories ||= partitions.length === 0;
     this.membership.registerAgain();
@@ -261,9 +262,12 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
     return this.#lost.length > 0 || this.image.broker(this.config.nodeId)?.epoch !== this.#epoch;
   }
 
-  reportEnds(partitions: readonly LogEnd[]): void {
-    this.#heartbeats.ends.note(partitions);
-    this.heartbeatSoon();
+  async describeElections(
+    waitsOf: readonly TopicIdPartition[],
+    deadlineMs: number,
+  ): Promise<readonly (ElectionWait | null)[] | null> {
+    const response = await this.ask({ kind: "alter-isr", changes: [], waitsOf }, "alter-isr", deadlineMs);
+    return "kind" in response ? (response.waits ?? null) : null;
   }
 
   reportLeaderless(end: LeaderlessEnd): void {
@@ -353,7 +357,12 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
             ...this.#broker,
             ...update,
             lost,
-            features: { min: 1, max: FEATURE_LEVEL, ...(this.#broker.hasBucket === true && { hasBucket: true }) },
+            features: {
+              min: 1,
+              max: FEATURE_LEVEL,
+              acceptsIsr: true,
+              ...(this.#broker.hasBucket === true && { hasBucket: true }),
+            },
           });
     const applied = this.image.position;
     const withinMs = this.membership.heartbeatMs === null ? REGISTER_MS : this.config.leaseMs;
@@ -366,6 +375,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
     this.#isRegistered = response?.kind === "registered";
     this.membership.onRegistration(call, response, sentMs);
     if (response?.kind !== "registered") return;
+    this.confirmedEpoch = this.#epoch;
     call.stream.isPaced = response.parts === true;
     this.keepsConditions = response.conditions === true;
     this.#lost = this.#lost.filter((one) => !lost.includes(one));

@@ -81,6 +81,8 @@ interface Session extends BrokerProgress, DrainChannel {
 
 /** The maximum number of in-flight requests per session. */
 const SESSION_OPEN_MAX = 10_000;
+/** A broker without a heartbeat timeout of its own, as with ZooKeeper, sends a heartbeat at least this often. */
+const HEARD_MS = 3_100;
 const REQUEST_MAX_BYTES = 64 * 1024 * 1024;
 
 export class BrokerSessionServer {
@@ -96,11 +98,6 @@ export class BrokerSessionServer {
     this.planned = new PlannedChanges(world, parts.log, (id) => this.#sessions.get(id));
   }
 
-  /** Called when this controller becomes active. */
-  begin(): void {
-    this.#heartbeats.begin();
-  }
-
   /** Closes all sessions when this controller is deposed. The outcome of in-flight requests is unknown to brokers. */
   end(): void {
     const streams = [...this.#sessions.values()].map((session) => session.stream);
@@ -111,6 +108,12 @@ export class BrokerSessionServer {
 
   has(id: NodeId): boolean {
     return this.#sessions.has(id);
+  }
+
+  /** Whether the broker has a session, and its heartbeat is not overdue. */
+  isHeard(id: NodeId): boolean {
+    const withinMs = this.parts.log.newest?.broker(id)?.patienceMs ?? HEARD_MS;
+    return this.world.clock.nowMs() - (this.#sessions.get(id)?.reportedMs ?? -Infinity) <= withinMs;
   }
 
   /** Drops the request if the broker has no session. */
@@ -140,7 +143,7 @@ export class BrokerSessionServer {
         stopped,
         open,
       }));
-    return { sessions, waitingForEnds: this.#heartbeats.waitingForEnds + this.parts.comparisons.size };
+    return { sessions, waitingForEnds: this.parts.comparisons.size };
   }
 
   /** @param called the broker that the controller connected to, or null if the broker opened the stream */
@@ -256,7 +259,9 @@ export class BrokerSessionServer {
       case "heartbeat":
         return this.#heartbeat(session, id, request);
       case "alter-isr": {
-        const { kind, changes, conditions, ends } = request;
+        const { kind, changes, conditions, ends, waitsOf } = request;
+        if (waitsOf !== undefined)
+          return { kind, outcomes: [], waits: this.parts.comparisons.describe(log.newest ?? log.image, waitsOf) };
         if (ends !== undefined) {
           this.parts.comparisons.note(broker, ends);
           return { kind, outcomes: [] };

@@ -1,8 +1,5 @@
-/** What a broker reports about its disks and logs with each heartbeat. */
+/** What a broker reports about its disks with each heartbeat. */
 import type { World } from "../../platform/world/world.js";
-import type { MetadataImage } from "../metadata/image-interfaces.js";
-import type { LogEnd } from "./broker-facing-interface.js";
-import { waitsForEnds } from "./decide/elections.js";
 
 /** A stalled disk counts as healthy after this long without another stall, which keeps leadership from flapping. */
 const PROBATION_MS = 5_000;
@@ -33,26 +30,5 @@ export class DiskHealth {
     else logger.info({}, "disk is responsive again");
     events.note(hangs ? { kind: "disk-stalled", silentMs } : { kind: "disk-responds" });
     return hangs;
-  }
-}
-
-/** The log end offsets of local replicas, which every heartbeat carries while the partition has no eligible leader. */
-export class LogEnds {
-  readonly #ends = new Map<string, LogEnd>();
-
-  get size(): number {
-    return this.#ends.size;
-  }
-
-  /** Replaces any previous entries for the same partitions. */
-  note(ends: readonly LogEnd[]): void {
-    for (const end of ends) this.#ends.set(`${end.topicId}/${end.partition}`, end);
-  }
-
-  awaited(image: MetadataImage): readonly LogEnd[] {
-    return [...this.#ends.values()].filter(({ topicId, partition }) => {
-      const p = image.topicById(topicId)?.partition(partition) ?? null;
-      return p !== null && waitsForEnds(p);
-    });
   }
 }

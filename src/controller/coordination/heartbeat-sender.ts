@@ -8,7 +8,7 @@ import { LeaseClock } from "../../platform/world/lease-clock.js";
 import type { World } from "../../platform/world/world.js";
 import type { RequestMultiplexer } from "./calls/request-multiplexer.js";
 import type { SessionState } from "./broker-facing-interface.js";
-import { DiskHealth, LogEnds } from "./heartbeat-disk-status.js";
+import { DiskHealth } from "./heartbeat-disk-status.js";
 import type { Membership } from "./broker-membership-interface.js";
 import { needsHeartbeats, type PeerReports } from "./peer-reports.js";
 import type { ShutdownRequest } from "./shutdown/shutdown-request.js";
@@ -36,7 +36,6 @@ export interface HeartbeatSession {
 }
 
 export class HeartbeatSender {
-  readonly ends = new LogEnds();
   readonly leaseClock: LeaseClock;
   readonly #disk: DiskHealth;
   /** The last response calls for another heartbeat, even if the lease does not depend on them. */
@@ -75,8 +74,7 @@ export class HeartbeatSender {
     this.#next = afterNotingPause(this.world, delayMs, (hasPaused) => {
       if (hasPaused) this.session.peers.resumedMs = this.world.clock.nowMs();
       this.leaseClock.sample();
-      const hasNews =
-        this.hasNews || this.#disk.hangs() || shutdown.isUrgent || this.ends.awaited(membership.image).length > 0;
+      const hasNews = this.hasNews || this.#disk.hangs() || shutdown.isUrgent;
       const call = this.session.call();
       const isPending = this.#beating || !this.session.isRegistered();
       if (isPending && call !== null && heartbeatMs !== null) this.#keepAlive(call, heartbeatMs);
@@ -100,7 +98,7 @@ export class HeartbeatSender {
     // A node that cannot receive must stop sending heartbeats, so that its leadership moves. The voter on the same node
     // lets the controller distinguish that from one late response, so a broker without a voter keeps sending.
     if (isAwaitingResponse && (membership.hasVoter === true || !this.session.isRegistered())) return;
-    this.world.own(call.ask({ ...this.#request(call), ends: [] }, this.session.leaseMs), "keepalive");
+    this.world.own(call.ask(this.#request(call), this.session.leaseMs), "keepalive");
   }
 
   #request(call: RequestMultiplexer) {
@@ -110,14 +108,22 @@ export class HeartbeatSender {
     this.#sent = { call, atMs: this.world.clock.nowMs() };
     const applied = membership.image.position;
     const report = { ...this.session.peers.own(), isLeaving: shutdown.standing.phase !== "stays" };
-    return { kind: "heartbeat", applied, ...shutdown.says(), hanging, report, takesUnconfirmed: true } as const;
+    return {
+      kind: "heartbeat",
+      applied,
+      ...shutdown.says(),
+      hanging,
+      report,
+      ends: [],
+      takesUnconfirmed: true,
+    } as const;
   }
 
   async #heartbeat(call: RequestMultiplexer): Promise<void> {
     const { session } = this;
     const { membership, shutdown } = session;
     const sentMs = this.world.clock.nowMs();
-    const said = { ...this.#request(call), ends: this.ends.awaited(membership.image) };
+    const said = this.#request(call);
     const response = await call.ask(said, session.leaseMs * SILENCE_SHARE, "silence");
     this.#beating = false;
     if (session.call() !== call) return this.send();

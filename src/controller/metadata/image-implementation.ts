@@ -11,8 +11,14 @@ import { applyTierChange, NO_TIERS, type TierTable } from "./tier-table.js";
 export interface BrokerState extends BrokerImage {
   /** The secret from which session tokens are derived (session-token.ts). Never logged. */
   readonly secret: string;
-  /** Repeats `hasBucket`: during an upgrade, an older controller drops that field, but stores this object unchanged. */
-  readonly features: { readonly min: number; readonly max: number; readonly hasBucket?: true };
+  /** A controller on 0.6.0 stores this object unchanged, but drops fields next to it that it does not know. */
+  readonly features: {
+    readonly min: number;
+    readonly max: number;
+    readonly hasBucket?: true;
+    /** As a leader, the broker commits nothing while a replica outside the ISR is eligible. */
+    readonly acceptsIsr?: true;
+  };
 }
 
 export const hasBucket = (broker: BrokerState): boolean => (broker.hasBucket ?? broker.features.hasBucket) === true;

@@ -60,19 +60,16 @@ export interface PartitionImage {
   /** The replicas that a reassignment is adding and removing (KIP-455). Both lists are empty otherwise. */
   readonly adding: readonly NodeId[];
   readonly removing: readonly NodeId[];
-  /** Absent if there are none. Read it with `isUnchecked` (coordination/decide/unchecked-replicas.ts). */
+  /** Absent if there are none. Read it with `standingOf` (replica-standing.ts). */
   readonly unchecked?: UncheckedReplicas;
 }
 
-/**
- * Eligible replicas that have recovered from a crash, and whose logs have not been compared with another's since.
- * Those outside the ISR and ELR were eligible until they reported a loss.
- */
+/** The stored form of the unchecked standings. */
 export interface UncheckedReplicas {
   readonly replicas: readonly NodeId[];
   /** The recovery of one of them discarded a batch or a journal frame. */
   readonly hasDiscarded: boolean;
-  /** If so, those whose own recovery discarded nothing. Absent if none is known. Read it with `mayHaveDiscarded`. */
+  /** If so, those whose own recovery discarded nothing. Absent if none is known. */
   readonly intact?: readonly NodeId[];
 }
 

@@ -8,11 +8,7 @@ import {
   type MetadataImage,
   type PartitionImage,
 } from "../../controller/metadata/image-interfaces.js";
-import {
-  formerlyEligible,
-  isUnchecked,
-  mayHaveDiscarded,
-} from "../../controller/coordination/decide/unchecked-replicas.js";
+import { eligibleReplicas, isUnchecked } from "../../controller/metadata/replica-standing.js";
 import { conditionOf } from "../../controller/metadata/replica-disk-condition.js";
 import type { SimCluster } from "./cluster/cluster.js";
 import type { SimNode } from "./cluster/node.js";
@@ -142,19 +138,13 @@ export function coreUnhealthyReason(
     // Eligible replicas in the core may since have reported lost records, so that only a replica outside the core has
     // all acknowledged records. The min-isr invariant checks that no replica loses eligibility without such a reason.
     if (first === null && ![...isr, ...elr].some((one) => core.includes(one))) continue;
-    // A crashed replica that has discarded data waits longer than this phase for an eligible replica outside the core.
-    const inCore = [...isr, ...elr].filter((one) => core.includes(one));
-    const isAlone =
-      inCore.length === 1 && [...isr, ...elr, ...formerlyEligible(partition)].some((one) => !core.includes(one));
-    // If all have discarded data, they wait for any replica.
-    const awaitsOthers =
-      inCore.every((one) => mayHaveDiscarded(partition, one) || cluster.node(one).hasDiscarded(partition)) &&
-      partition.replicas.some((one) => !core.includes(one));
+    // Unchecked replicas may wait for an eligible one outside the core.
+    const eligible = eligibleReplicas(partition);
+    const isInCore = (one: number) => core.includes(one);
     if (
       first === null &&
-      (isAlone || awaitsOthers) &&
-      partition.unchecked?.hasDiscarded === true &&
-      inCore.every((one) => isUnchecked(partition, one))
+      !eligible.every(isInCore) &&
+      eligible.filter(isInCore).every((one) => isUnchecked(partition, one))
     )
       continue;
     const counts = (one: number) =>

@@ -58,7 +58,6 @@ class HandCoordination implements Coordination {
   readonly quorum = null;
   readonly listeners: ImageListener[] = [];
   readonly lost: { readonly topicId: Uuid; readonly partition: number }[] = [];
-  readonly ends: unknown[] = [];
   /** If false, this broker receives no metadata updates. */
   hears = true;
 
@@ -95,8 +94,9 @@ class HandCoordination implements Coordination {
     return Promise.resolve();
   }
   reportLeaderless(): void {}
-  reportEnds(ends: readonly unknown[]): void {
-    this.ends.push(...ends);
+  readonly confirmedEpoch = null;
+  describeElections(): Promise<null> {
+    return Promise.resolve(null);
   }
   close(): Promise<void> {
     return Promise.resolve();

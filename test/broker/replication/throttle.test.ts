@@ -106,6 +106,8 @@ test("a replica is not throttled if the high watermark waits for it or it could 
     leader,
     leaderEpoch: 1,
     partitionEpoch: 1,
+    elr: [],
+    lastKnownElr: [],
     adding: [newcomer],
     removing: [],
     recovering: false,

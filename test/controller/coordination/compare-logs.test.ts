@@ -1,118 +1,15 @@
-/** Replicas that crashed are marked as unchecked, and their election waits until the logs have been compared. */
+/** Which replicas stay eligible, and how a leader is elected among unchecked ones. */
 import { describe, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
-import type { AdminCommand } from "../../../src/controller/coordination/admin-command-types.js";
-import type { CrashReport } from "../../../src/controller/coordination/broker-facing-interface.js";
-import {
-  decideRegister,
-  REGISTER_START,
-  type RegisterAt,
-  type RegisterReply,
-} from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
-import { compareLogs } from "../../../src/controller/coordination/decide/compare-logs.js";
+import type { ConditionReport, CrashReport } from "../../../src/controller/coordination/broker-facing-interface.js";
 import { decideAdmin } from "../../../src/controller/coordination/decide/dispatch-admin-command.js";
-import type { ReportedEnd } from "../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
-import { changed, topicRules } from "../../../src/controller/coordination/decide/partition-change.js";
 import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
-import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
-import type { PartitionImage } from "../../../src/controller/metadata/image-interfaces.js";
-import { DEFAULT_FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
-import { digestOf, withAwaited } from "../../../src/controller/metadata/replica-disk-condition.js";
+import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
+import { conditionOf } from "../../../src/controller/metadata/replica-disk-condition.js";
 import { SnapshotLoader, snapshotBlocks } from "../../../src/controller/metadata/snapshot.js";
-import { ids, Model } from "./model.js";
-
-type Ends = {
-  readonly [broker: number]: readonly [
-    lastEpoch: number,
-    end: number,
-    lastCorrupt?: ReportedEnd["lastCorrupt"],
-    more?: Pick<ReportedEnd, "earlier" | "start" | "torn" | "highWatermark">,
-  ];
-};
-
-const SHORTER_FIRST: Ends = { 1: [1, 5], 2: [1, 8] };
-
-/** A topic on brokers 1, 2 and 3, led by broker 1. */
-class Cluster extends Model {
-  constructor(minIsr = 2, partitions = 1, brokers = ids(1, 2, 3)) {
-    super({ "min.insync.replicas": String(minIsr) }, DEFAULT_FEATURE_LEVEL);
-    this.up(1, 2, 3, 4);
-    const assignments = Array.from({ length: partitions }, (_, partition) => ({ partition, brokers }));
-    const topics = [{ name: "t", configs: [], partitions: -1, replicationFactor: -1, assignments }];
-    this.admin({ kind: "create-topics", topics, validateOnly: false });
-  }
-
-  get p(): PartitionImage {
-    return this.at(0);
-  }
-
-  at(index: number): PartitionImage {
-    checkImage(this.image);
-    const p = this.image.topic("t")?.partition(index);
-    if (p == null) throw new Error("the partition exists");
-    return p;
-  }
-
-  admin(command: AdminCommand): void {
-    expect(this.do(decideAdmin(this.image, command, this.context)).results).toMatchObject([{ error: "NONE" }]);
-  }
-
-  set(name: string, value: string): void {
-    const resources = [{ type: "topic", name: "t", operations: [{ name, op: "set", value }] }] as const;
-    this.admin({ kind: "incremental-alter-configs", resources, validateOnly: false });
-  }
-
-  /** The broker registers after a crash, and is unfenced. */
-  crash(id: number, discarded: CrashReport["discarded"] = []): void {
-    const ask = { ...this.registering(id), crash: { discarded } };
-    for (let at: RegisterAt | null = REGISTER_START; at !== null;) {
-      const reply: RegisterReply = this.do(decideRegister(this.image, ask, "secret", at, this.limit, this.context));
-      at = reply.ok ? reply.again : null;
-    }
-    this.unfence(id);
-  }
-
-  /** The broker reports that it has lost records, and is unfenced. */
-  lose(id: number): void {
-    this.register(id, { lost: [{ topicId: this.p.topicId, partition: 0 }] });
-    this.unfence(id);
-  }
-
-  /** The leader proposes this ISR. */
-  propose(...members: number[]): void {
-    const isr = ids(...members).map((id) => ({ id, brokerEpoch: this.image.broker(id)?.epoch ?? -1n }));
-    const ask = { ...this.p, partition: 0, isr, recovered: true };
-    this.do(decideIsr(this.image, this.p.leader ?? nodeId(0), [ask], this.context));
-  }
-
-  /** Commits the election, if there is one. */
-  compare(ends: Ends, waitedMs = 0, reportedIn = this.image, pendingMs = 0) {
-    const { p } = this;
-    const reports = new Map(
-      Object.entries(ends).map(([key, [lastEpoch, end, lastCorrupt, more]]) => {
-        const id = nodeId(Number(key));
-        return [
-          id,
-          {
-            brokerEpoch: reportedIn.broker(id)?.epoch ?? -1n,
-            leaderEpoch: p.leaderEpoch,
-            lastEpoch,
-            end,
-            lastCorrupt,
-            ...more,
-          },
-        ];
-      }),
-    );
-    const minIsr = topicRules(this.image, "t", this.context).minIsr(p);
-    const verdict = compareLogs(this.image, p, { reports, waitedMs, pendingMs, minIsr });
-    if (verdict.is === "waiting" && verdict.questions?.length) return verdict.questions;
-    if (verdict.is !== "elected") return verdict.is;
-    this.commit([{ kind: "partitions-changed", topicId: p.topicId, rows: [verdict.row] }]);
-    return `${this.p.leader}${verdict.isTimedOut ? " after the timeout" : ""}`;
-  }
-}
+import { Cluster, type Ends } from "./election-cluster.js";
+import { directory, ids } from "./model.js";
 
 /** Broker 1 is not eligible, 2 is in the ELR and has returned from a crash, and 3 is the last in the ISR and down. */
 function afterOutage(discarded: CrashReport["discarded"] = []): Cluster {
@@ -132,77 +29,162 @@ function withLeader(): Cluster {
   return cluster;
 }
 
-describe("a log comparison", () => {
+/** All brokers and the controller have lost power, so the metadata still shows a working partition. */
+function afterPowerCut(minIsr = 2): Cluster {
+  const cluster = new Cluster(minIsr);
+  for (const id of [1, 2, 3]) cluster.unheard.add(id);
+  return cluster;
+}
+
+/** With min.insync.replicas=1, broker 3 is the only eligible replica. All are down. */
+function withOneEligible(): Cluster {
+  const cluster = new Cluster(1);
+  for (const id of [1, 2, 3]) cluster.fence(id);
+  return cluster;
+}
+
+function report(cluster: Cluster, id: number, more: Partial<ConditionReport> = {}): void {
+  const one = { topicId: cluster.p.topicId, partition: 0, condition: "offline", ...more } as const;
+  cluster.commit(decideConditions(cluster.image, nodeId(id), [one], cluster.context));
+}
+
+const corrupt = (base: number, next: number) => ({ lastCorrupt: { base, next } });
+
+describe("a replica that is removed from the ISR", () => {
+  test.each([1, 2].flatMap((minIsr) => [1, 2, 3].map((dead) => [minIsr, dead] as const)))(
+    "stays eligible after a power cut with min.insync.replicas=%i, so that broker %i need not return",
+    (minIsr, dead) => {
+      const cluster = afterPowerCut(minIsr);
+      const [a = 0, b = 0] = [1, 2, 3].filter((id) => id !== dead);
+      for (const id of [a, b]) cluster.crash(id);
+      cluster.fence(dead);
+      expect(cluster.compare({ [a]: [0, 8], [b]: [0, 9] })).toBe(`${b}`);
+    },
+  );
+
+  test("is ineligible at once if the leader is heard", () => {
+    const cluster = new Cluster();
+    cluster.fence(3);
+    expect(cluster.standings).toBe("checked checked ineligible");
+  });
+
+  test("is eligible until a leader that was not heard accepts the ISR", () => {
+    const cluster = afterPowerCut(1);
+    cluster.crash(2);
+    cluster.lose(3);
+    expect([cluster.p.isr, cluster.standings]).toEqual([[1], "checked crashed damaged"]);
+    cluster.propose(1);
+    expect(cluster.standings).toBe("checked ineligible ineligible");
+  });
+
+  test("is ineligible at once if the leader runs 0.6.0, which commits without accepting", () => {
+    const cluster = new Cluster();
+    cluster.restart(1, { features: { min: 1, max: FEATURE_LEVEL } });
+    cluster.propose(1, 2, 3);
+    cluster.unheard.add(1);
+    cluster.fence(2);
+    expect([cluster.p.leader, cluster.standings]).toEqual([1, "checked ineligible checked"]);
+  });
+
+  test("is never stored next to a sufficient ISR without a leader, from which 0.6.0 would elect and keep it", () => {
+    const cluster = afterPowerCut(1);
+    for (const id of [1, 2, 3]) cluster.fence(id);
+    expect(cluster.p).toMatchObject({ leader: null, isr: [], elr: [1, 2, 3] });
+  });
+});
+
+describe("once all eligible replicas have reported", () => {
   test.each<[string, Ends, string]>([
     ["the longer log", { 2: [1, 9], 3: [1, 8] }, "2"],
     ["the longer log, even with a lower epoch", { 2: [1, 9], 3: [2, 8] }, "2"],
     ["the higher epoch of two equally long logs", { 2: [1, 9], 3: [2, 9] }, "3"],
-    ["the last in-sync replica if the logs are equal", { 2: [1, 9], 3: [1, 9] }, "3"],
     ["the longer log, even if all its records have expired", { 2: [-1, 9], 3: [1, 8] }, "2"],
     ["no ineligible replica whose log is in an older epoch", { 1: [0, 99], 2: [1, 9], 3: [1, 8] }, "2"],
     ["an ineligible replica whose log contains both", { 1: [1, 10], 2: [1, 9], 3: [1, 8] }, "1"],
-  ])("elects %s", (_, ends, leader) => {
-    const cluster = afterOutage();
-    cluster.crash(3);
+  ])("%s leads", (_, ends, leader) => {
+    const cluster = afterOutage("all");
+    cluster.crash(3, "all");
     expect([cluster.p.leader, cluster.compare({ 1: [1, 5], ...ends })]).toEqual([null, leader]);
     expect([cluster.p.elr, cluster.image.uncleanElections]).toEqual([[2, 3].filter((id) => `${id}` !== leader), 0]);
   });
 
-  test("marks only the replicas with the longest log as checked after their crash", () => {
-    const [equal, shorter] = [afterOutage(), afterOutage()];
-    for (const cluster of [equal, shorter]) cluster.crash(3);
-    equal.compare({ 1: [1, 5], 2: [1, 9], 3: [1, 9] });
-    shorter.compare({ 1: [1, 5], 2: [1, 8], 3: [1, 9] });
-    expect([equal.p.unchecked, shorter.p.unchecked?.replicas]).toEqual([undefined, [2]]);
-  });
-
-  test("needs only one other replica", () => {
-    const cluster = new Cluster(3);
-    for (const id of [1, 2, 3]) cluster.fence(id);
-    for (const id of [1, 2]) cluster.crash(id);
-    expect(cluster.compare({ 1: [1, 8], 2: [1, 9] })).toBe("2");
-  });
-
-  test("waits 10 s for the report of a third replica that is running, even if one of two has discarded data", () => {
+  test("an ineligible replica is awaited only while it runs", () => {
     const cluster = afterOutage("all");
-    cluster.crash(3);
-    const outcomes = [9_999, 10_000].map((ms) => cluster.compare({ 2: [1, 8], 3: [1, 9] }, 60_000, cluster.image, ms));
-    expect(outcomes).toEqual(["waiting", "3 after the timeout"]);
+    cluster.crash(3, "all");
+    expect(cluster.compare({ 2: [1, 8], 3: [1, 9] })).toBe("reports: 1");
+    cluster.fence(1);
+    expect(cluster.compare({ 2: [1, 8], 3: [1, 9] })).toBe("3");
   });
 
-  test("counts neither an ineligible replica nor a report from before a restart", () => {
+  test("an ineligible replica on a full disk is not awaited", () => {
+    const cluster = afterOutage();
+    cluster.crash(3);
+    report(cluster, 1, { condition: "full" });
+    expect(cluster.compare({ 2: [1, 8], 3: [1, 9] })).toBe("3");
+  });
+
+  test.each<[string, (cluster: Cluster) => void]>([
+    ["has a new disk", (cluster) => cluster.restart(3, { directories: [directory(3, 1)] })],
+    ["has lost the partition's directory", (cluster) => cluster.lose(3, { isMissing: true })],
+    ["is unregistered", (cluster) => cluster.unregister(3)],
+    ["is on a failed disk", (cluster) => report(cluster, 3)],
+  ])("a replica that %s counts as a report of nothing", (_, change) => {
+    const cluster = afterOutage("all");
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 8] })).toBe("crashed: 3");
+    change(cluster);
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 8], 3: [-1, 0] })).toBe("2");
+  });
+
+  test("a report from before a restart does not count", () => {
     const cluster = afterOutage();
     const before = cluster.image;
-    expect(cluster.compare({ 1: [1, 5], 2: [1, 9] })).toBe("waiting");
     cluster.crash(3);
-    expect(cluster.compare({ 2: [1, 9], 3: [1, 9] }, 0, before)).toBe("waiting");
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 9], 3: [1, 9] }, before)).toBe("reports: 3");
   });
 
-  test("waits for a longer log whose broker is still fenced", () => {
+  test("the report of a broker that has stopped confirms only a log that is as long", () => {
+    const cluster = withLeader();
+    cluster.stop(3);
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 8], 3: [1, 9] })).toBe("crashed: 3");
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 9], 3: [1, 9] })).toBe("2");
+  });
+
+  test("a withheld replica is awaited until it is released", () => {
     const cluster = afterOutage();
-    cluster.register(3);
-    expect(cluster.compare({ 2: [1, 8], 3: [1, 9] })).toBe("waiting");
-    expect(cluster.compare({ 2: [1, 9], 3: [1, 9] })).toBe("2");
-  });
-
-  test.each([
-    [[], 10_000],
-    ["all", 300_000],
-  ] as const)("with the discarded logs %j ends after %i ms", (discarded, waitMs) => {
-    const cluster = afterOutage(discarded);
-    expect(cluster.compare({ 1: [1, 5], 2: [1, 9] }, waitMs - 1)).toBe("waiting");
-    expect(cluster.compare({ 1: [1, 5], 2: [1, 9] }, waitMs)).toBe("2 after the timeout");
-    expect(cluster.p.elr).toEqual([3]);
-  });
-
-  test("does not begin while no eligible replica can lead", () => {
-    const cluster = afterOutage();
-    cluster.fence(2);
-    expect(cluster.compare({ 2: [1, 9] }, Infinity)).toBe("no-candidate");
+    cluster.lose(3);
+    report(cluster, 3, { isWithheld: true });
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 8] })).toBe("crashed: 3");
+    report(cluster, 3, { isReleased: true });
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 8], 3: [1, 9] })).toBe("3");
   });
 });
 
-describe("a replica that was eligible until it reported a loss", () => {
+describe("while one of three eligible replicas is down", () => {
+  test.each<[CrashReport["discarded"], CrashReport["discarded"], number, string]>([
+    [[], [], 8, "1"],
+    [[], [], 10, "2"],
+    [[], "all", 8, "1"],
+    [[], "all", 9, "discarded: 3"],
+    [[], "all", 10, "discarded: 3"],
+    ["all", "all", 8, "discarded: 3"],
+  ])("a log up to 9 that discarded %j, and one that discarded %j up to %i, give %j", (first, second, end, outcome) => {
+    const cluster = afterPowerCut();
+    cluster.crash(1, first);
+    cluster.crash(2, second);
+    cluster.fence(3);
+    expect(cluster.compare({ 1: [0, 9], 2: [0, end] })).toBe(outcome);
+  });
+
+  test("one report is not enough, and none names all that are down", () => {
+    const cluster = afterPowerCut();
+    for (const id of [1, 2, 3]) cluster.fence(id);
+    expect(cluster.compare({})).toBe("down: 1 2 3");
+    cluster.crash(1);
+    expect(cluster.compare({ 1: [0, 9] })).toBe("crashed: 2 3");
+  });
+});
+
+describe("a replica that reported damage", () => {
   function afterLoss(discarded: CrashReport["discarded"] = []): Cluster {
     const cluster = afterOutage(discarded);
     cluster.lose(3);
@@ -215,7 +197,7 @@ describe("a replica that was eligible until it reported a loss", () => {
     const cluster = new Cluster();
     cluster.fence(1);
     cluster.lose(3);
-    expect(cluster.p).toMatchObject({ leader: 2, isr: [2], elr: [], unchecked: { replicas: [3] } });
+    expect([cluster.p.leader, cluster.standings]).toEqual([2, "ineligible checked damaged"]);
     return cluster;
   }
 
@@ -224,261 +206,136 @@ describe("a replica that was eligible until it reported a loss", () => {
     ["a longer log whose records have expired", [-1, 9], "3", "3"],
     ["an equal log", [1, 8], "2", "2"],
     ["a higher epoch, but no more records", [2, 8], "2", "2"],
-    ["a longer log in an older epoch", [0, 9], "2", "2"],
     ["an empty log", [-1, 0], "2", "2"],
-    ["a corrupt range that the other has", [1, 9, { base: 7, next: 8 }], "3", "3"],
-    ["only corrupt records after the other's end", [1, 9, { base: 8, next: 9 }], "2", "2"],
-    ["intact records before a range that the other lacks", [1, 10, { base: 9, next: 10 }], "2", "3"],
-    ["intact records after a range that the other lacks", [1, 10, { base: 8, next: 9 }], "2", "3"],
+    ["a corrupt range that the other has", [1, 9, corrupt(7, 8)], "3", "3"],
+    ["only corrupt records after the other's end", [1, 9, corrupt(8, 9)], "2", "2"],
+    ["intact records before a range that the other lacks", [1, 10, corrupt(9, 10)], "2", "3"],
+    ["intact records after a range that the other lacks", [1, 10, corrupt(8, 9)], "2", "3"],
   ])("with %s", (_, end, leader, leaderIfDiscarded) => {
     const ends: Ends = { 1: [1, 5], 2: [1, 8], 3: end };
     const leaders = [afterLoss(), afterLoss("all")].map((cluster) => cluster.compare(ends));
     expect(leaders).toEqual([leader, leaderIfDiscarded]);
   });
 
-  test("becomes leader if its log is longer, and the other replica stays in the ELR", () => {
+  test("leads cleanly if its log is longer, and the other replica stays in the ELR", () => {
     const cluster = afterLoss();
     cluster.compare({ 1: [1, 5], 2: [1, 8], 3: [1, 9] });
     expect(cluster.p).toMatchObject({ isr: [3], elr: [2], recovering: false, unchecked: { replicas: [2] } });
   });
 
-  test.each([
-    ["it did not", [], "2"],
-    ["it did", "all", "3"],
-  ] as const)(
-    "is re-elected with a corrupt offset range only if the other replica discarded data: %s",
-    (_, discarded, leader) => {
-      const cluster = afterOutage(discarded);
-      const ends: Ends = { 1: [1, 5], 2: [1, 8], 3: [1, 10, { base: 8, next: 9 }] };
-      cluster.crash(3, "all");
-      cluster.lose(3);
-      expect(cluster.compare(ends)).toBe("3");
-      expect(cluster.p.unchecked).toEqual({ replicas: [2], hasDiscarded: discarded === "all" });
-      cluster.lose(3);
-      expect(cluster.compare(ends)).toBe(leader);
-    },
-  );
-
-  test("is awaited until the timeout, and never leads without a comparison", () => {
-    expect(afterLoss().compare(SHORTER_FIRST, 9_999)).toBe("waiting");
-    expect(afterLoss().compare(SHORTER_FIRST, 10_000, undefined, 10_000)).toBe("2 after the timeout");
-    expect(afterLoss().compare({ 3: [1, 9] }, 10_000)).toBe("2 after the timeout");
-    const cluster = afterLoss();
-    cluster.fence(2);
-    expect(cluster.compare({ 2: [1, 8], 3: [1, 9] }, Infinity)).toBe("no-candidate");
+  test("is awaited, and does not lead without the others", () => {
+    const [down, alone] = [afterLoss(), afterLoss()];
+    down.fence(3);
+    alone.fence(2);
+    const outcomes = [down.compare({ 1: [1, 5], 2: [1, 8] }), alone.compare({ 1: [1, 5], 3: [1, 9] })];
+    expect(outcomes).toEqual(["crashed: 3", "crashed: 2"]);
   });
 
-  test("does not replace an eligible replica, and is not awaited if two are eligible", () => {
-    const cluster = new Cluster(3);
-    for (const id of [1, 2, 3]) cluster.fence(id);
-    cluster.lose(3);
-    cluster.crash(1);
-    expect(cluster.compare({ 1: [1, 8], 3: [1, 9] })).toBe("waiting");
-    cluster.fence(3);
-    cluster.crash(2);
-    expect(cluster.compare({ 1: [1, 8], 2: [1, 9] })).toBe("2");
+  test("waits for an undamaged replica on a failed disk", () => {
+    const cluster = afterLoss();
+    report(cluster, 2);
+    expect(cluster.compare({ 1: [1, 5], 3: [1, 9] })).toBe("lost: 2");
   });
 
   test("is compared with a leader that crashes later", () => {
     const cluster = whileRunning();
-    cluster.up(1);
     cluster.crash(2);
-    expect([cluster.p.leader, cluster.compare({ 1: [1, 5], 2: [1, 8], 3: [1, 9] })]).toEqual([null, "3"]);
+    expect([cluster.p.leader, cluster.compare({ 2: [1, 8], 3: [1, 9] })]).toEqual([null, "3"]);
   });
 
   test.each<[string, (cluster: Cluster) => void]>([
     ["the ISR has been large enough", (cluster) => (cluster.up(1), cluster.propose(1, 2), cluster.fence(1))],
-    ["min.insync.replicas is lowered", (cluster) => cluster.set("min.insync.replicas", "1")],
-  ])("is forgotten once %s", (_, change) => {
+    ["min.insync.replicas is lowered", (cluster) => (cluster.set("min.insync.replicas", "1"), cluster.propose(2))],
+    ["it has a new disk", (cluster) => (cluster.fence(3), cluster.register(3, { disk: 1 }))],
+  ])("is ineligible once %s", (_, change) => {
     const cluster = whileRunning();
     change(cluster);
-    cluster.crash(2);
-    expect(cluster.p.unchecked?.replicas ?? []).not.toContain(3);
+    expect(cluster.standings).toMatch(/ineligible$/);
+  });
+});
+
+describe("if every eligible replica has a proven loss", () => {
+  test.each<[string, (cluster: Cluster) => void]>([
+    ["reported damage", (cluster) => cluster.lose(3)],
+    ["an older copy of its disk", (cluster) => cluster.restart(3, { previousBrokerEpoch: 1n })],
+  ])("such as %s, the ineligible ones are awaited too", (_, change) => {
+    const cluster = withOneEligible();
+    change(cluster);
+    expect(cluster.compare({ 3: [1, 8] })).toBe("crashed: 1 2");
+    cluster.up(1);
+    cluster.unregister(2);
+    expect([cluster.compare({ 1: [1, 9], 3: [1, 8] }), cluster.image.uncleanElections]).toEqual(["1", 1]);
   });
 
-  test("is not marked while the ISR stays large enough", () => {
-    const cluster = new Cluster();
+  test("but a torn write proves none", () => {
+    const cluster = withOneEligible();
     cluster.lose(3);
-    expect(cluster.p.unchecked).toBeUndefined();
+    expect(cluster.compare({ 3: [1, 8, { isTorn: true }] })).toBe("3");
   });
 
-  test.each<[string, (cluster: Cluster) => void]>([
-    ["it runs 0.5.0", (cluster) => (cluster.register(3, { reads: 7 }), cluster.compare(SHORTER_FIRST))],
-    [
-      "it is unregistered",
-      (cluster) => (cluster.admin({ kind: "unregister-broker", broker: nodeId(3) }), cluster.compare(SHORTER_FIRST)),
-    ],
-    ["unclean elections are enabled", (cluster) => cluster.set("unclean.leader.election.enable", "true")],
-  ])("is not awaited if %s", (_, change) => {
-    const cluster = afterLoss();
-    change(cluster);
-    expect(cluster.p.leader).toBe(2);
-  });
-});
-
-describe("the only eligible replica is compared with all others after a crash", () => {
-  /** Broker 3 is the last in the ISR, and all three run again. */
-  function afterCrashes(): Cluster {
-    const cluster = new Cluster(1);
-    for (const id of [1, 2, 3]) cluster.crash(id);
-    expect(cluster.p).toMatchObject({ leader: null, isr: [3], elr: [], unchecked: { replicas: [3] } });
-    return cluster;
-  }
-  const earlier = (upTo: number, epoch: number, end: number) => ({ earlier: { upTo, epoch, end } });
-  const tornAt = (...holes: number[]) => ({ torn: holes.map((base) => ({ base, next: base + 1 })) });
-
-  test.each<[string, Ends[number], unknown]>([
-    ["an equal log", [1, 8], "3"],
-    ["a longer log", [1, 9], "1"],
-    ["a longer log in an older epoch", [0, 9], "3"],
-    ["one more epoch", [2, 9, undefined, earlier(1, 1, 8)], "1"],
-    ["one more epoch that begins too early", [2, 9, undefined, earlier(1, 1, 7)], "3"],
-    ["two more epochs", [3, 12, undefined, earlier(2, 2, 10)], [{ id: 1, epoch: 1, start: 0 }]],
-    ["two more epochs, once it has answered", [3, 12, undefined, earlier(1, 1, 8)], "1"],
-    ["two more epochs after an older one", [3, 12, undefined, earlier(1, 0, 8)], "3"],
-    ["an answer about another epoch", [3, 12, undefined, earlier(0, 0, 8)], [{ id: 1, epoch: 1, start: 0 }]],
-    ["a torn write at the end of the eligible log", [1, 10, undefined, tornAt(8)], "1"],
-    ["a lower log start", [1, 9, undefined, { start: 1 }], [{ id: 1, epoch: 1, start: 2 }]],
-    ["the same log start", [1, 9, undefined, { start: 2 }], "1"],
-    ["a lower log start in a diverged log", [2, 9, undefined, { start: 1, ...earlier(1, 1, 7) }], "3"],
-  ])("of which one has %s", (_, end, outcome) => {
-    expect(afterCrashes().compare({ 1: end, 2: [1, 5], 3: [1, 8, undefined, { start: 2 }] })).toEqual(outcome);
-  });
-
-  test.each([
-    [[7], "1"],
-    [[8], "3"],
-    [[9], "1"],
-    [[3, 8], "3"],
-    [[3, 9], "1"],
-  ])("but while one is down, a torn log leads only if it has the next record: holes at %j", (holes, leader) => {
-    const cluster = afterCrashes();
-    cluster.fence(2);
-    const ends: Ends = { 1: [1, 11, undefined, tornAt(...holes)], 3: [1, 8] };
-    expect(cluster.compare(ends, 10_000)).toBe(`${leader} after the timeout`);
-  });
-
-  test("and a torn log leads if the only replica without a report is unregistered", () => {
-    const cluster = afterCrashes();
-    cluster.fence(2);
-    cluster.admin({ kind: "unregister-broker", broker: nodeId(2) });
-    expect(cluster.compare({ 1: [1, 11, undefined, tornAt(8)], 3: [1, 8] })).toBe("1");
-  });
-
-  test("and a torn log does not lead to wait for a replica that runs 0.5.0", () => {
-    const cluster = afterCrashes();
-    cluster.register(2, { reads: 7 });
-    cluster.unfence(2);
-    expect(cluster.compare({ 1: [1, 11, undefined, tornAt(8)], 3: [1, 8] })).toBe("3");
-  });
-
-  test("even if all its records were deleted, which leaves it no epoch", () => {
-    const leaders = [7, 8].map((highWatermark) =>
-      afterCrashes().compare({ 1: [1, 9, undefined, { highWatermark }], 2: [1, 5], 3: [-1, 8] }),
-    );
-    expect(leaders).toEqual(["3", "1"]);
-  });
-
-  test("and waits 10 s for those that are down, and then 10 s for an answer, however late it asks", () => {
-    const ends: Ends = { 1: [1, 9, undefined, { start: 1 }], 3: [1, 8, undefined, { start: 2 }] };
-    const after = (waitedMs: number, pendingMs: number) => {
-      const cluster = afterCrashes();
-      cluster.fence(2);
-      return cluster.compare(ends, waitedMs, cluster.image, pendingMs);
-    };
-    const questions = [{ id: 1, epoch: 1, start: 2 }];
-    const outcomes = [after(9_999, 0), after(10_000, 0), after(60_000, 9_999), after(60_000, 10_000)];
-    expect(outcomes).toEqual(["waiting", questions, questions, "1 after the timeout"]);
-  });
-
-  test.each<[string, (cluster: Cluster) => void]>([
-    ["has lost its disk", (cluster) => (cluster.register(3, { disk: 1 }), cluster.unfence(3))],
-    ["runs 0.5.0, which reports nothing", (cluster) => cluster.register(3, { reads: 7 })],
-    ["is unregistered", (cluster) => cluster.admin({ kind: "unregister-broker", broker: nodeId(3) })],
-  ])("also if the other eligible one %s", (_, change) => {
-    const cluster = afterOutage();
-    change(cluster);
-    const ends: Ends = {
-      1: [1, 9],
-      2: [1, 8],
-      ...(cluster.image.broker(nodeId(3))?.fenced === false && { 3: [-1, 0] }),
-    };
-    expect([cluster.p.leader, cluster.compare(ends)]).toEqual([null, "1"]);
-  });
-});
-
-describe("a replica that is withheld for a copy without a topic id", () => {
-  /** Broker 3 is the last in the ISR, and down. Broker 1 has this condition. */
-  function beside(qualifier: { isWithheld?: true }, brokers = ids(1, 3)): Cluster {
-    const cluster = new Cluster(1, 1, brokers);
-    for (const id of brokers) cluster.fence(id);
-    for (const id of brokers.slice(0, -1)) cluster.crash(id);
-    const report = { topicId: cluster.p.topicId, partition: 0, condition: "offline", ...qualifier } as const;
-    cluster.commit(decideConditions(cluster.image, nodeId(1), [report], cluster.context));
-    return cluster;
-  }
-
-  test("is awaited like one that is down, unlike one on a failed disk", () => {
-    const [withheld, failed] = [beside({ isWithheld: true }), beside({})];
-    for (const cluster of [withheld, failed]) cluster.crash(3, "all");
-    expect([withheld.p.leader, failed.p.leader]).toEqual([null, 3]);
-    const outcomes = [299_999, 300_000].map((waitedMs) => withheld.compare({ 3: [1, 8] }, waitedMs));
-    expect(outcomes).toEqual(["waiting", "3 after the timeout"]);
-  });
-
-  test.each([true, false])("replaces the mark of a missing log directory (withheld: %s)", (isWithheld) => {
-    const cluster = beside({ isWithheld: true });
-    const { topicId, isr, elr, leader } = cluster.p;
-    const directories = withAwaited(cluster.p, nodeId(1), "online", digestOf(cluster.p.directories));
-    const row = changed(cluster.p, { isr, elr, leader, directories });
-    cluster.commit([{ kind: "partitions-changed", topicId, rows: row === null ? [] : [row] }]);
-    const report = { topicId, partition: 0, condition: "offline", ...(isWithheld && { isWithheld }) } as const;
-    cluster.commit(decideConditions(cluster.image, nodeId(1), [report], cluster.context));
-    cluster.crash(3, "all");
-    expect(cluster.p.leader).toBe(isWithheld ? null : 3);
-  });
-
-  test("is no longer awaited once it is reported as merely offline", () => {
-    const cluster = beside({ isWithheld: true });
-    cluster.crash(3, "all");
-    const report = { topicId: cluster.p.topicId, partition: 0, condition: "offline" } as const;
-    cluster.commit(decideConditions(cluster.image, nodeId(1), [report], cluster.context));
+  test("nor does a clean shutdown in the last broker epoch", () => {
+    const cluster = withOneEligible();
+    cluster.restart(3, { previousBrokerEpoch: cluster.image.broker(nodeId(3))?.epoch ?? -1n });
     expect(cluster.p.leader).toBe(3);
   });
 
-  test("is compared once it is released", () => {
-    const cluster = beside({ isWithheld: true });
-    cluster.crash(3, "all");
-    const report = { topicId: cluster.p.topicId, partition: 0, condition: "offline", isReleased: true } as const;
-    cluster.commit(decideConditions(cluster.image, nodeId(1), [report], cluster.context));
-    expect(cluster.compare({ 1: [1, 9], 3: [1, 8] })).toBe("1");
-  });
-
-  test("is not chosen by an unclean election", () => {
-    const cluster = beside({ isWithheld: true }, ids(1, 2, 3));
-    cluster.admin({ kind: "elect-leaders", type: "unclean", partitions: [{ topic: "t", partition: 0 }] });
-    expect(cluster.p.leader).toBe(2);
+  test.each([[[3]], [[1, 2, 3]]])("and the last of %j has lost its directory, the operator decides", (brokers) => {
+    const cluster = new Cluster(1, 1, ids(...brokers));
+    for (const id of brokers) cluster.fence(id);
+    cluster.up(1, 2);
+    cluster.lose(3, { isMissing: true });
+    expect(conditionOf(cluster.p, nodeId(3))).toBe("offline");
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 5], 3: [-1, 0] })).toBe("lost: 3");
   });
 });
 
-describe("no comparison is needed", () => {
-  test("for a replica that was shut down cleanly", () => {
-    expect(withLeader().p.leader).toBe(3);
+describe("the only eligible replica", () => {
+  const epochs = (...starts: number[]) => ({ epochs: starts.map((start, epoch) => ({ epoch, start })) });
+
+  test("leads after a crash without the replicas that are down, even if it discarded data", () => {
+    const cluster = withOneEligible();
+    cluster.crash(3, "all");
+    expect([cluster.compare({}), cluster.compare({ 3: [1, 8] })]).toEqual(["reports: 3", "3"]);
   });
 
-  test.each([[[2]], [[1, 3]]])("if the brokers %j run 0.5.0, which reports nothing", (older) => {
-    const cluster = afterOutage();
-    for (const id of older) cluster.register(id, { reads: 7 });
-    cluster.unfence(2);
-    expect(cluster.p.leader).toBe(2);
+  test("needs no report if the partition has no other replica", () => {
+    const cluster = new Cluster(1, 1, ids(1));
+    cluster.crash(1, "all");
+    expect([cluster.p.leader, cluster.p.unchecked]).toEqual([1, undefined]);
   });
 
-  test("if an unclean election is requested or enabled, which still prefers the eligible replica", () => {
-    const [asked, enabled] = [afterOutage(), afterOutage()];
-    asked.admin({ kind: "elect-leaders", type: "unclean", partitions: [{ topic: "t", partition: 0 }] });
-    enabled.set("unclean.leader.election.enable", "true");
-    for (const { p, image } of [asked, enabled]) expect([p.leader, image.uncleanElections]).toEqual([2, 0]);
+  test("is not replaced by an ineligible one when it is unregistered", () => {
+    const cluster = withOneEligible();
+    cluster.up(1, 2);
+    cluster.unregister(3);
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 5] })).toBe("lost: 3");
   });
+
+  test.each<[string, Ends[number], string]>([
+    ["an equal log", [1, 8], "3"],
+    ["a longer log", [1, 9], "1"],
+    ["a longer log in an older epoch", [0, 9, { highWatermark: 9 }], "3"],
+    ["more epochs", [3, 12, epochs(0, 4, 8, 10)], "1"],
+    ["a later epoch that begins too early", [2, 9, epochs(0, 4, 7)], "3"],
+    ["committed records, and no common epoch left", [5, 99, { highWatermark: 90 }], "1"],
+    ["a corrupt range that nobody can repair", [1, 10, corrupt(8, 9)], "3"],
+    ["a lower log start", [1, 9, { start: 1 }], "1 adopts 2"],
+    ["the same log start", [1, 9, { start: 2 }], "1"],
+    ["a higher log start", [1, 6, { start: 4 }], "3 adopts 4"],
+    ["a higher log start in a diverged log", [2, 9, { start: 4, ...epochs(0, 4, 7) }], "3"],
+  ])("is compared with a running replica that has %s", (_, end, outcome) => {
+    const cluster = withOneEligible();
+    cluster.up(1);
+    cluster.crash(3);
+    expect(cluster.compare({ 1: end, 3: [1, 8, { start: 2 }] })).toBe(outcome);
+  });
+});
+
+test("an unclean election needs no comparison, but prefers an eligible replica", () => {
+  const [asked, enabled] = [afterOutage(), afterOutage()];
+  asked.admin({ kind: "elect-leaders", type: "unclean", partitions: [{ topic: "t", partition: 0 }] });
+  enabled.set("unclean.leader.election.enable", "true");
+  for (const { p, image } of [asked, enabled]) expect([p.leader, image.uncleanElections]).toEqual([2, 0]);
 });
 
 describe("a crashed replica whose log has not been compared is not elected", () => {
@@ -568,67 +425,16 @@ describe("the wait for a log comparison", () => {
   });
 });
 
-describe("a replica that may have discarded data waits for all other replicas", () => {
-  /** Broker 1 is the last in the ISR and has discarded data. The others are down, and at most 2 is in the ELR. */
-  function afterDiscard(minIsr = 2): Cluster {
-    const cluster = new Cluster(minIsr);
-    for (const id of [3, 2, 1]) cluster.fence(id);
-    cluster.crash(1, "all");
-    return cluster;
-  }
-  const unregister = (cluster: Cluster, id: number) => cluster.admin({ kind: "unregister-broker", broker: nodeId(id) });
-
-  test.each<[string, number, (cluster: Cluster) => void]>([
-    ["has discarded data too", 2, (cluster) => cluster.crash(2, "all")],
-    ["has a new disk", 2, (cluster) => (cluster.register(2, { disk: 1 }), cluster.unfence(2))],
-    ["is unregistered", 2, (cluster) => unregister(cluster, 2)],
-    ["leaves the ELR for a new setting", 2, (cluster) => (cluster.set("min.insync.replicas", "1"), cluster.crash(2))],
-    ["was never eligible", 1, (cluster) => cluster.crash(2)],
-  ])("if the second one %s, even after a clean restart", (_, minIsr, change) => {
-    const cluster = afterDiscard(minIsr);
-    change(cluster);
-    cluster.up(1);
-    const ends: Ends = { 1: [1, 8], ...(cluster.image.broker(nodeId(2))?.fenced === false && { 2: [1, 8] }) };
-    expect([cluster.p.leader, cluster.compare(ends)]).toEqual([null, "waiting"]);
-    cluster.crash(3);
-    expect(cluster.compare({ ...ends, 3: [1, 9] })).toBe("3");
-  });
-
-  test.each<[string, Ends[number], string]>([
-    ["a longer log", [1, 9], "3"],
-    ["an equal log", [1, 8], "1"],
-    ["a longer log that has diverged", [2, 9, undefined, { earlier: { upTo: 1, epoch: 1, end: 7 } }], "1"],
-  ])("and at the timeout is still compared with a running one that has %s", (_, end, leader) => {
-    const cluster = afterDiscard();
-    cluster.crash(3);
-    expect(cluster.compare({ 1: [1, 8], 3: end }, 299_999)).toBe("waiting");
-    expect(cluster.compare({ 1: [1, 8], 3: end }, 300_000)).toBe(`${leader} after the timeout`);
-    expect(cluster.p.elr).toContain(2);
-  });
-
-  test("for five minutes, or until they are unregistered", () => {
-    expect(afterDiscard(1).compare({ 1: [1, 8] }, 299_999)).toBe("waiting");
-    expect(afterDiscard(1).compare({ 1: [1, 8] }, 300_000)).toBe("1 after the timeout");
-    const cluster = afterDiscard(1);
-    for (const id of [2, 3]) unregister(cluster, id);
-    expect(cluster.compare({})).toBe("1");
-  });
-
-  test("but leads immediately if it is the only one", () => {
-    const cluster = new Cluster(1, 1, ids(1));
-    cluster.crash(1, "all");
-    expect([cluster.p.leader, cluster.p.unchecked]).toEqual([1, undefined]);
-  });
-
-  test("and cannot be reassigned as the only replica until then", () => {
-    const cluster = afterDiscard();
-    const partitions = [{ topic: "t", partition: 0, replicas: ids(1) }];
-    const command = { kind: "reassign-partitions", partitions, factorMayChange: true } as const;
-    const { results } = cluster.do(decideAdmin(cluster.image, command, cluster.context));
-    expect(results).toMatchObject([{ error: "INVALID_REPLICA_ASSIGNMENT" }]);
-    expect(cluster.p).toMatchObject({ leader: null, replicas: [1, 2, 3], removing: [] });
-    for (const id of [2, 3]) unregister(cluster, id);
-    cluster.admin(command);
-    expect(cluster.p).toMatchObject({ leader: 1, replicas: [1], removing: [] });
-  });
+test("an unchecked replica cannot be reassigned as the only replica", () => {
+  const cluster = new Cluster();
+  for (const id of [3, 2, 1]) cluster.fence(id);
+  cluster.crash(1, "all");
+  const partitions = [{ topic: "t", partition: 0, replicas: ids(1) }];
+  const command = { kind: "reassign-partitions", partitions, factorMayChange: true } as const;
+  const { results } = cluster.do(decideAdmin(cluster.image, command, cluster.context));
+  expect(results).toMatchObject([{ error: "INVALID_REPLICA_ASSIGNMENT" }]);
+  cluster.unregister(2);
+  cluster.compare({ 1: [1, 8] });
+  cluster.admin(command);
+  expect(cluster.p).toMatchObject({ leader: 1, replicas: [1], removing: [] });
 });

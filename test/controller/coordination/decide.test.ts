@@ -1,6 +1,6 @@
 /** Each test gives a state and a command, and checks the exact records that the controller decides to write. */
 import { describe, expect, test } from "vitest";
-import { epoch, nodeId } from "../../../src/platform/base/branded-id-types.js";
+import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import {
   decideRegister,
   fenceBlock,
@@ -8,11 +8,7 @@ import {
   unfenceBlock,
 } from "../../../src/controller/coordination/decide/broker-lifecycle-records.js";
 import { decideConfigs } from "../../../src/controller/coordination/decide/configs.js";
-import {
-  decideElections,
-  rebalanceRecords,
-  recoverRecords,
-} from "../../../src/controller/coordination/decide/elections.js";
+import { decideElections, rebalanceRecords } from "../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { START } from "../../../src/controller/coordination/decide/partition-change.js";
 import { placeReplicas } from "../../../src/controller/coordination/decide/placement.js";
@@ -22,7 +18,7 @@ import {
   decideDeleteTopics,
 } from "../../../src/controller/coordination/decide/topics.js";
 import type { NewTopic } from "../../../src/controller/coordination/admin-command-types.js";
-import { FEATURE_LEVEL, MISSING_LOGS_LEVEL } from "../../../src/controller/metadata/records.js";
+import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { conditionOf } from "../../../src/controller/metadata/replica-disk-condition.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { directory, ids, Model } from "./model.js";
@@ -165,17 +161,6 @@ describe("registration", () => {
     expect(conditionOf(p(model), nodeId(1))).toBe("offline");
     expect(model.register(1, { disk: 1 }).ok).toBe(true);
     expect(conditionOf(p(model), nodeId(1))).toBe("offline");
-  });
-
-  test("an older broker's sole replica on a new disk is assigned the new directory, not marked offline", () => {
-    const reads = MISSING_LOGS_LEVEL - 1;
-    const model = new Model({}, reads);
-    model.register(1, { reads });
-    model.unfence(1);
-    make(model, topic("t", [[1]]));
-    model.fence(1);
-    expect(model.register(1, { disk: 1, reads }).ok).toBe(true);
-    expect(p(model)).toMatchObject({ leader: null, lastKnownElr: [1], directories: [directory(1, 1)] });
   });
 
   test("a broker that lost data in recovery loses its eligibility only for the affected partitions", () => {
@@ -416,47 +401,6 @@ describe("requested elections", () => {
     expect(elect(model, "unclean")).toEqual(["NONE"]);
     expect(p(model)).toMatchObject({ leader: 3, isr: [3], elr: [], recovering: true });
     expect(model.image.uncleanElections).toBe(1);
-  });
-
-  test("without an eligible replica the longest log leads, once all running replicas have reported", () => {
-    const model = threeUp();
-    const { topicId } = p(model);
-    for (const id of [1, 2, 3]) {
-      model.register(id, { lost: [{ topicId, partition: 0 }] });
-      model.unfence(id);
-    }
-    expect(p(model)).toMatchObject({ leader: null, isr: [], elr: [] });
-    const epochOf = (id: number): bigint => model.image.broker(nodeId(id))?.epoch ?? -1n;
-    const ends = new Map(
-      [1, 2, 3].map((id) => [
-        nodeId(id),
-        {
-          brokerEpoch: epochOf(id),
-          leaderEpoch: p(model).leaderEpoch,
-          lastEpoch: id === 2 ? 0 : 1,
-          end: id === 2 ? 99 : id,
-        },
-      ]),
-    );
-    const some = new Map([...ends].slice(0, 2));
-    expect(recoverRecords(model.image, topicId, 0, some)).toEqual([]);
-    const stale = new Map(ends).set(nodeId(3), {
-      brokerEpoch: epochOf(3) - 1n,
-      leaderEpoch: p(model).leaderEpoch,
-      lastEpoch: 9,
-      end: 9,
-    });
-    expect(recoverRecords(model.image, topicId, 0, stale)).toEqual([]);
-    const ofAnEarlierWait = new Map(ends).set(nodeId(3), {
-      brokerEpoch: epochOf(3),
-      leaderEpoch: epoch(p(model).leaderEpoch - 2),
-      lastEpoch: 1,
-      end: 1,
-    });
-    expect(recoverRecords(model.image, topicId, 0, ofAnEarlierWait)).toEqual([]);
-    expect(recoverRecords(model.image, topicId, 0, ends)).toMatchObject([
-      { rows: [{ leader: 3, isr: [3], unclean: true, recovering: true }] },
-    ]);
   });
 });
 

@@ -15,7 +15,7 @@ import type {
   Coordination,
   IsrChange,
   IsrOutcome,
-  LogEnd,
+  LeaderlessEnd,
   SessionState,
   TopicIdPartition,
 } from "../../../src/controller/coordination/broker-facing-interface.js";
@@ -35,14 +35,13 @@ import {
   type DecideContext,
   type Decision,
 } from "../../../src/controller/coordination/decide/context.js";
-import { recoverRecords } from "../../../src/controller/coordination/decide/elections.js";
+import { compareLogs, type ReportedEnd } from "../../../src/controller/coordination/decide/compare-logs.js";
 import { bootstrapRecords } from "../../../src/controller/coordination/decide/bootstrap-records.js";
 import type { ConditionReport } from "../../../src/controller/coordination/broker-facing-interface.js";
 import { decideConditions } from "../../../src/controller/coordination/decide/replica-disk-conditions.js";
 import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
-import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
+import { START, topicRules, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
 import { decideProducerIds } from "../../../src/controller/coordination/decide/producer-ids.js";
-import { ReportedLogEnds } from "../../../src/controller/coordination/decide/reported-log-ends.js";
 import { ChangeLog } from "../../../src/controller/metadata/change-log.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
 import type { ImageChanges } from "../../../src/controller/metadata/image-interfaces.js";
@@ -58,7 +57,7 @@ const BLOCK_PARTITIONS = 1_000;
 
 export class MemoryController {
   image = ClusterImage.empty;
-  readonly ends = new ReportedLogEnds();
+  readonly ends = new Map<string, Map<NodeId, ReportedEnd>>();
   readonly context: DecideContext;
   readonly #brokers = new Map<NodeId, MemoryCoordination>();
 
@@ -220,19 +219,25 @@ class MemoryCoordination implements Coordination {
     if (this.#registration !== null) this.#register(this.#registration);
   }
 
-  /** This controller compares no logs, so `#register` reports no crash. */
-  reportLeaderless(): void {}
-
-  reportEnds(partitions: readonly LogEnd[]): void {
+  reportLeaderless({ topicId, partition, ...log }: LeaderlessEnd): void {
     const { cluster, id, brokerEpoch } = this;
-    for (const one of partitions) {
-      const ends = cluster.ends.note(cluster.image, { id, brokerEpoch: brokerEpoch ?? -1n }, one);
-      if (ends === null) continue;
-      cluster.decide({
-        records: recoverRecords(cluster.image, one.topicId, one.partition, ends),
-        reply: null,
-      });
-    }
+    const reports = cluster.ends.getOrInsert(`${topicId}/${partition}`, new Map());
+    reports.set(id, { ...log, brokerEpoch: brokerEpoch ?? -1n });
+    const { image, context } = cluster;
+    const topic = image.topicById(topicId);
+    const p = topic?.partition(partition);
+    if (topic === null || p?.leader !== null) return;
+    const comparison = compareLogs(image, p, reports, topicRules(image, topic.name, context));
+    if (comparison.is === "elected")
+      cluster.decide({ records: [{ kind: "partitions-changed", topicId, rows: [comparison.row] }], reply: null });
+  }
+
+  get confirmedEpoch(): bigint | null {
+    return this.brokerEpoch;
+  }
+
+  describeElections(): Promise<null> {
+    return Promise.resolve(null);
   }
 
   readonly shutdown: ControlledShutdown = {

@@ -27,6 +27,8 @@ export class Model {
   /** The number of partitions per block. */
   limit = 2_000;
   controllers: readonly ControllerBuild[] = [];
+  /** The brokers whose heartbeats do not reach the controller. */
+  readonly unheard = new Set<number>();
   #uuids = 0;
   readonly context: DecideContext;
 
@@ -42,6 +44,7 @@ export class Model {
       below: (end) => this.below(end),
       uuid: () => uuid(`t${String(this.#uuids++).padStart(21, "0")}`),
       controllers: () => this.controllers,
+      isHeard: (id) => !this.unheard.has(id),
     };
     this.commit([
       { kind: "cluster", clusterId: "c" },
@@ -91,7 +94,7 @@ export class Model {
       previousBrokerEpoch: options.previousBrokerEpoch ?? -1n,
       cleanShutdown: false,
       clusterId: "c",
-      features: { min: 1, max: options.reads ?? FEATURE_LEVEL },
+      features: { min: 1, max: options.reads ?? FEATURE_LEVEL, acceptsIsr: true },
       lost: options.lost ?? [],
       ...(options.patienceMs === undefined ? {} : { patienceMs: options.patienceMs }),
     };

@@ -546,12 +546,14 @@ describe("incarnations", () => {
     const topicId = await cluster.topic(a, [1, 2, 3]);
     for (const broker of [a, b, c]) broker.node.dead = true;
     const lost = [{ topicId, partition: 0 }];
-    const ends = [5, 9, 7];
-    for (const [i, end] of ends.entries()) {
-      const broker = cluster.broker(i + 1, { lost });
-      await cluster.active(broker);
-      if (i === 2) expect(cluster.partition()).toMatchObject({ leader: null, isr: [], elr: [] });
-      broker.client.reportEnds([{ topicId, partition: 0, lastEpoch: 0, end }]);
+    const brokers = [1, 2, 3].map((id) => cluster.broker(id, { lost }));
+    for (const broker of brokers) await cluster.active(broker);
+    await cluster.net.run(100);
+    const { leaderEpoch, ...state } = cluster.partition();
+    expect(state).toMatchObject({ leader: null, isr: [], elr: [] });
+    for (const [i, end] of [5, 9, 7].entries()) {
+      brokers[i]?.client.reportLeaderless({ topicId, partition: 0, leaderEpoch, lastEpoch: 0, end });
+      await cluster.net.run(100);
     }
     await cluster.net.until(() => cluster.partition().leader !== null, 2_000, "somebody leads");
     expect(cluster.partition()).toMatchObject({ leader: 2, isr: [2], recovering: true });
@@ -685,7 +687,6 @@ describe("an idle cluster", () => {
       connected: true,
       open: 0,
       waiting: 0,
-      ends: 0,
       lost: 0,
       feed: { position, connected: true, loading: false },
     });

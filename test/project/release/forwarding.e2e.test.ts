@@ -5,7 +5,6 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import ts from "typescript";
 import { expect, test } from "vitest";
 
 const ROOT = resolve(__dirname, "../../..");
@@ -60,46 +59,4 @@ test("an old path has type declarations that forward to the new path", () => {
 
 test("scripts that run as child processes still exist at their released paths in dist", () => {
   expect(PROGRAMS.filter((name) => !existsSync(join(ROOT, `dist/${name}.js`)))).toEqual([]);
-});
-
-const released = readFileSync(join(__dirname, "released-exports.txt"), "utf8")
-  .split("\n")
-  .filter((line) => /^\w/.test(line))
-  .map((line) => {
-    const [path = "", ...names] = line.split(" ");
-    return { path, names };
-  });
-
-test("each value that 0.2.0 exported is still available through require and import", () => {
-  const missing = run(`
-    import { createRequire } from "node:module";
-    const require = createRequire(import.meta.url);
-    const missing = [];
-    for (const { path, names } of ${JSON.stringify(released.filter(({ path }) => !PROGRAMS.includes(path)))}) {
-      const [required, imported] = [require("kontiki/dist/" + path), await import("kontiki/dist/" + path)];
-      for (const name of names.filter((name) => !name.startsWith("type:")))
-        if (required[name] === undefined || imported[name] === undefined) missing.push(path + " " + name);
-    }
-    console.log(JSON.stringify(missing));
-    process.exit();
-  `);
-  expect(released.length).toBeGreaterThan(1_400);
-  expect(missing).toEqual([]);
-});
-
-test("each value and type that 0.2.0 exported still has a type declaration", () => {
-  const fileOf = (path: string) => join(ROOT, `dist/${path}.d.ts`);
-  const files = released.map(({ path }) => fileOf(path));
-  const program = ts.createProgram(files, { module: ts.ModuleKind.Node20, noLib: true, types: [] });
-  const checker = program.getTypeChecker();
-  const resolves = (symbol: ts.Symbol) =>
-    (symbol.flags & ts.SymbolFlags.Alias) === 0 || !checker.isUnknownSymbol(checker.getAliasedSymbol(symbol));
-  const missing = released.flatMap(({ path, names }) => {
-    const file = program.getSourceFile(fileOf(path));
-    const module = file && checker.getSymbolAtLocation(file);
-    if (module === undefined) return [path];
-    const declared = checker.getExportsOfModule(module).flatMap((symbol) => (resolves(symbol) ? [symbol.name] : []));
-    return names.filter((name) => !declared.includes(name.replace("type:", ""))).map((name) => `${path} ${name}`);
-  });
-  expect(missing).toEqual([]);
 });

@@ -29,6 +29,7 @@ export interface CheckpointedLog {
 /** Offsets by `<topic>-<partition>`; null for a corrupt file. */
 export interface FoundCheckpoints {
   readonly recoveryPoints: Map<string, number> | null;
+  /** Also null for a missing file, which is written before the first log is created. */
   readonly logStarts: Map<string, number> | null;
   readonly cleaned: Map<string, number> | null;
   /** An older build wrote the compacted offsets, without a checksum. */
@@ -37,16 +38,17 @@ export interface FoundCheckpoints {
 
 export async function readCheckpoints({ disk, logger }: World, path: string): Promise<FoundCheckpoints> {
   const recoveryPoints = decodeCheckpoint(await readAroundErrors(disk, `${path}/${RECOVERY_POINTS}`));
-  const logStarts = decodeCheckpoint(await readAroundErrors(disk, `${path}/${LOG_STARTS}`));
+  const startBytes = await readAroundErrors(disk, `${path}/${LOG_STARTS}`);
+  const logStarts = startBytes === null ? null : decodeCheckpoint(startBytes);
   if (recoveryPoints === null)
     logger.warn(
       { path, file: RECOVERY_POINTS },
       "checkpoint file is corrupt: logs are recovered from their first batch",
     );
-  if (logStarts === null)
+  if (logStarts === null && startBytes !== null)
     logger.warn(
       { path, file: LOG_STARTS },
-      "checkpoint file is corrupt: resetting each log start offset to the first batch on disk",
+      "checkpoint file is corrupt: log start offsets are taken from the leader epochs and the other replicas",
     );
   // If this file is corrupt, the next compaction simply indexes all keys again.
   const bytes = await readAroundErrors(disk, `${path}/${CLEANED}`);
@@ -107,6 +109,7 @@ export class Checkpoints {
     this.#saveRecoveryPoints = saver(RECOVERY_POINTS, this.#recoveryPoints);
     this.#saveLogStarts = saver(LOG_STARTS, this.#logStarts);
     this.#saveCleaned = saver(CLEANED, this.#cleaned);
+    if (found.logStarts === null) this.#owed.add(this.#saveLogStarts);
     if (found.isCleanedUnsealed === true) this.#owed.add(this.#saveCleaned);
   }
 

@@ -154,6 +154,11 @@ export class LogDirectory {
     return this.#meta.clusterId;
   }
 
+  /** Whether a log with this directory name is open, whatever its topic id. */
+  hasLog(name: string): boolean {
+    return this.#logs.has(name);
+  }
+
   /** Records which cluster this directory belongs to, once that is known. */
   async adoptCluster(clusterId: string): Promise<void> {
     if (this.#meta.clusterId === clusterId) return;

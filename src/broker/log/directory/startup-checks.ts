@@ -90,7 +90,9 @@ async function readDirectory(world: World, options: DirectoryOwner, space: DiskS
   if (unrecovered.count === 0) await saveBootId();
   const checkpoints = await readCheckpoints(world, path);
   const isClean = clean !== null && checkpoints.recoveryPoints !== null;
-  const exists = clean === null ? unrecovered.count > 0 : clean.hasUnreportedCrash || !isClean;
+  // Without its log start offsets, a replica would serve deleted records, so it is compared as after a crash.
+  const lacksStarts = checkpoints.logStarts === null && (await listPartitionDirectories(disk, path)).length > 0;
+  const exists = clean === null ? unrecovered.count > 0 : clean.hasUnreportedCrash || !isClean || lacksStarts;
   const isMarked = exists && (await disk.exists(`${path}/${DISCARDED}`));
   const crash = new UnreportedCrash(disk, path, { exists, isMarked });
   return {

@@ -6,9 +6,9 @@
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { TopicIdPartition } from "../../../controller/coordination/broker-facing-interface.js";
-import { waitsForEnds, wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
+import { hasNoIntactReplica, wasLastEligible } from "../../../controller/metadata/replica-standing.js";
 
 export interface OfflineReplica extends TopicIdPartition {
   /**
@@ -39,7 +39,7 @@ export function isLastCopy(p: PartitionImage, self: NodeId): boolean {
  * ordinary loss, `lastKnownElr` would contain this broker.
  */
 function wasGivenUp(p: PartitionImage): boolean {
-  return p.replicas.length === 1 && waitsForEnds(p) && p.lastKnownElr.length === 0;
+  return p.replicas.length === 1 && hasNoIntactReplica(p) && p.lastKnownElr.length === 0;
 }
 
 export type OfflineStep = "wait" | "report-lost" | "create";
@@ -59,7 +59,7 @@ export function nextStep(
   const isGivenUp = wasGivenUp(p); // if so, the new log may use any disk
   if (brokerEpoch === null || (one.replacement === null && !isGivenUp)) return "wait";
   if (one.reportedIn === null)
-    return (p.leader !== null && p.leader !== self) || isGivenUp || (waitsForEnds(p) && !isLastCopy(p, self))
+    return (p.leader !== null && p.leader !== self) || isGivenUp || (hasNoIntactReplica(p) && !isLastCopy(p, self))
       ? "report-lost"
       : "wait";
   return brokerEpoch === one.reportedIn || p.isr.includes(self) || p.elr.includes(self) ? "wait" : "create";

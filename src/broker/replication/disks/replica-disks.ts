@@ -2,8 +2,7 @@
 import { someNames } from "../../../platform/format/lists.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { Rejection } from "../../../controller/coordination/admin-command-types.js";
-import type { TopicIdPartition } from "../../../controller/coordination/broker-facing-interface.js";
-import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
+import type { LostReplica, TopicIdPartition } from "../../../controller/coordination/broker-facing-interface.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import {
   awaitedDigest,
@@ -12,6 +11,7 @@ import {
   mayLackLog,
   type ReplicaCondition,
 } from "../../../controller/metadata/replica-disk-condition.js";
+import { wasLastEligible } from "../../../controller/metadata/replica-standing.js";
 import type { World } from "../../../platform/world/world.js";
 import { PARTITION_METADATA, partitionDirName } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
@@ -100,6 +100,18 @@ export class ReplicaDisks {
   mayBeOutdated(image: MetadataImage, { topicId, partition }: TopicIdPartition): boolean {
     const p = image.topicById(topicId)?.partition(partition) ?? null;
     return p !== null && mayLackLog(image, p, this.parts.nodeId, this.replicas.directoryOf(keyOf(topicId, partition)));
+  }
+
+  /**
+   * At startup, for a replica without a usable log. A log that was never created, because of a crash, has no recovery
+   * point. Any other must not be replaced by an empty one unless another replica can supply its records.
+   */
+  describeLoss(image: MetadataImage, which: TopicIdPartition): LostReplica {
+    const name = partitionDirName(image.topicById(which.topicId)?.name ?? "", which.partition);
+    const { online } = this.parts.directories;
+    const hadRecords = online.some(({ services }) => (services.checkpoints.recoveryPoint(name) ?? 0) > 0);
+    const hasCopy = online.some((one) => one.hasLog(name)) || this.replicas.withoutId.pathWithRecords(name) !== null;
+    return hadRecords && !hasCopy ? { ...which, isMissing: true } : which;
   }
 
   /** Called once the broker has registered and reported its lost replicas. */
@@ -238,7 +250,7 @@ export class ReplicaDisks {
     const [cause, remedy] =
       removed.length > 0
         ? [`${removed.join(", ")} was removed from log.dirs`, "Add the directory to log.dirs again"]
-        : ["this broker's previous log directories were not found", "Mount the previous disks or correct log.dirs,"];
+        : ["its directory was not found", "Put the directory back, mount the previous disks or correct log.dirs,"];
     this.world.logger.error(
       { partitions: names.length },
       `the last complete replica of ${someNames(names, NAMED_MAX)} is missing, because ${cause}: these partitions stay offline. ${remedy} and restart this node. If the data is permanently lost, run "kontiki topics give-up" for each of these partitions`,

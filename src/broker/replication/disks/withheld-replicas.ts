@@ -1,6 +1,6 @@
 /**
  * Keeps a replica out of elections while an unidentified copy (unidentified-copies.ts) may have records that its log
- * lacks. A log comparison waits for it as for a replica that is down, so that the operator can restore the copy.
+ * lacks. An election waits for it as for a replica that is down, so that the operator can restore the copy.
  */
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import type { World } from "../../../platform/world/world.js";
@@ -90,7 +90,7 @@ export class WithheldReplicas {
     const rename = isInPlace ? "" : `move ${name} out of the log directory, put the copy in its place, `;
     this.world.logger.error(
       { topic, partition },
-      `${where} has no valid topic id, but may have records that the other replicas lack: this replica is offline while the partition has no leader. An eligible replica that has crashed waits for it for 10 s, or 5 minutes if recovery discarded data. If no other replica leads, and the directory is not left over from a deleted topic with the same name, stop this node, ${rename}write the two lines "version: 0" and "topic_id: ${topicId}" to its ${PARTITION_METADATA}, and start the node. To continue without this replica's records instead, run "kontiki topics give-up ${topic}:${partition}"`,
+      `${where} has no valid topic id, but may have records that the other replicas lack: this replica is offline while the partition has no leader. If no other replica leads, and the directory is not left over from a deleted topic with the same name, stop this node, ${rename}write the two lines "version: 0" and "topic_id: ${topicId}" to its ${PARTITION_METADATA}, and start the node. To continue without this replica's records instead, run "kontiki topics give-up ${topic}:${partition}"`,
     );
   }
 }

@@ -5,7 +5,7 @@
 import { offset as toOffset, type NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import type { MetadataImage } from "../../../controller/metadata/image-interfaces.js";
-import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
+import { eligibleReplicas } from "../../../controller/metadata/replica-standing.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { FoundLeader } from "../local-replicas.js";
@@ -87,7 +87,7 @@ function lowWatermark(replica: Replica, image: MetadataImage): number {
   const state = image.topicById(replica.topicId)?.partition(replica.partition);
   const isAlive = (id: NodeId) =>
     image.broker(id)?.fenced === false && !(state && conditionOf(state, id) === "offline");
-  const electable = state == null ? [] : [...state.isr, ...state.elr, ...formerlyEligible(state)];
+  const electable = state == null ? [] : eligibleReplicas(state);
   const counts = (id: NodeId) => isAlive(id) || electable.includes(id);
   for (const [id, follower] of replica.role.view.followers) if (counts(id)) low = Math.min(low, follower.logStart);
   return low;

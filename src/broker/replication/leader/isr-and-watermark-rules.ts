@@ -8,6 +8,7 @@ import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { IsrOutcome } from "../../../controller/coordination/broker-facing-interface.js";
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { slowReplicas } from "../../../controller/metadata/replica-disk-condition.js";
+import { hasEligibleOutsideIsr } from "../../../controller/metadata/replica-standing.js";
 import { joinDeadlineMs, slowDeadlineMs, type CatchUpRound } from "./watermark-wait-for-joiners.js";
 
 const NOT_FETCHED = -Infinity;
@@ -60,6 +61,11 @@ export interface LeaderView {
   readonly replicationFactor: number;
   /** The ISR that the controller has committed. */
   isr: readonly NodeId[];
+  /**
+   * A replica outside the ISR may be elected, so nothing is committed. If the ISR is large enough, the leader ends that
+   * by proposing it unchanged.
+   */
+  hasEligibleOutsideIsr: boolean;
   /** The ISR that was proposed to the controller, until it is decided. */
   proposed: readonly NodeId[] | null;
   /** The pending proposal is a handover (leadership-handover.ts). Meaningless while `proposed` is null. */
@@ -124,6 +130,7 @@ export function makeLeaderView(
     replicas: image.replicas,
     replicationFactor: replicationFactor(image),
     isr: image.isr,
+    hasEligibleOutsideIsr: hasEligibleOutsideIsr(image),
     proposed: null,
     isResigning: false,
     drainSinceMs: null,
@@ -178,7 +185,7 @@ export function isCatchingUp(view: LeaderView, id: NodeId): boolean {
 
 /** Advances the high watermark to the lowest end offset in the ISR. The high watermark never decreases. */
 export function advanceHighWatermark(view: LeaderView, ownEnd: number): void {
-  if (view.isr.length < view.minIsr) return; // KIP-966: below min.insync.replicas nothing is committed
+  if (view.isr.length < view.minIsr || view.hasEligibleOutsideIsr) return; // KIP-966
   let mark = ownEnd;
   for (const id of maximalIsr(view)) if (id !== view.self) mark = Math.min(mark, view.followers.get(id)?.end ?? -1);
   for (const { id } of view.joining) mark = Math.min(mark, view.followers.get(id)?.end ?? -1);
@@ -345,7 +352,7 @@ export function wantedIsr(view: LeaderView, rules: IsrRules): readonly NodeId[] 
   };
   const wanted = view.replicas.filter((id) => (view.isr.includes(id) ? stays(id) : joins(id)));
   if (wanted.length === view.isr.length && wanted.every((id) => view.isr.includes(id)))
-    return view.recovering ? wanted : null;
+    return view.recovering || (view.hasEligibleOutsideIsr && wanted.length >= view.minIsr) ? wanted : null;
   // Removals and additions are separate proposals, removals first: then the union is always the larger of the two sets.
   const shrunk = view.isr.filter((id) => wanted.includes(id));
   return shrunk.length < view.isr.length ? shrunk : wanted;
@@ -401,11 +408,19 @@ export function settleIsr(
   if (settled.partitionEpoch <= view.partitionEpoch) return;
   view.partitionEpoch = settled.partitionEpoch;
   view.isr = settled.isr;
+  // A response does not list the ELR. The metadata feed corrects this estimate.
+  view.hasEligibleOutsideIsr = settled.isr.length < view.minIsr;
   view.recovering = settled.recovering;
   view.slow = slow;
   view.proposed = null;
   view.isrMayChange = true;
   awaitSecondCopy(view);
+}
+
+/** Applies a partition state from the metadata feed, which may repeat what a response has already delivered. */
+export function onPartitionState(view: LeaderView, image: PartitionImage): void {
+  settleIsr(view, image, slowReplicas(image));
+  if (image.partitionEpoch === view.partitionEpoch) view.hasEligibleOutsideIsr = hasEligibleOutsideIsr(image);
 }
 
 /**

@@ -40,7 +40,7 @@ const REJECTED_PAUSE_MS = 500;
  */
 const LAG_MIN_MS = 100;
 const NO_RESPONSE: IsrOutcome = { ok: false, error: "REQUEST_TIMED_OUT" };
-/** The result of a handover that a controller of an older build ignored by confirming the unchanged ISR. */
+/** The result of a proposal that changed nothing, because the controller already has a higher min.insync.replicas. */
 const IGNORED: IsrOutcome = { ok: false, error: "INVALID_REQUEST" };
 
 /** A pending change, within one leader epoch. */
@@ -300,19 +300,15 @@ export class IsrProposals {
   #settle(proposal: Proposal, outcome: IsrOutcome): "settled" | "unknown" | "refused" {
     const { replica, view, handover } = proposal;
     const fields = { topic: replica.topic, partition: replica.partition, epoch: view.epoch };
-    if (handover !== null && outcome.ok) {
-      if (outcome.leaderEpoch === view.epoch) outcome = IGNORED;
-      else this.world.logger.info({ event: "leader-resigned", ...fields, ...handover }, "leadership handed over");
-    }
+    if (outcome.ok && outcome.partitionEpoch === proposal.partitionEpoch) outcome = IGNORED;
+    if (handover !== null && outcome.ok)
+      this.world.logger.info({ event: "leader-resigned", ...fields, ...handover }, "leadership handed over");
     if (replica.role.name !== "leader" || replica.role.view !== view) return "settled"; // the leader epoch has changed
     if (outcome.ok) {
       if (outcome.leaderEpoch !== view.epoch) return "settled"; // the metadata feed will deliver the new epoch
       const before = view.isr;
       settleIsr(view, { isr: outcome.isr, partitionEpoch: outcome.partitionEpoch, recovering: false });
       countIsrChange(replica.traffic, before.length, view.isr.length);
-      // The ISR did not change. The epoch check protects a newer proposal, which may be pending if the metadata feed
-      // overtook this response.
-      if (view.partitionEpoch === proposal.partitionEpoch) view.proposed = null;
       const shrank = outcome.isr.length < before.length;
       if (outcome.isr.length !== before.length)
         this.world.logger.info(

@@ -11,7 +11,7 @@
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
-import { isUnchecked } from "../../../controller/coordination/decide/unchecked-replicas.js";
+import { isUnchecked } from "../../../controller/metadata/replica-standing.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import { hasAcknowledged, type LeaderView } from "./isr-and-watermark-rules.js";
 

@@ -1,5 +1,5 @@
 /** Repairs one replica, in rounds, until it has no corrupt range. decide-repair.ts decides what happens in between. */
-import { isUnchecked, mayHaveDiscarded } from "../../../controller/coordination/decide/unchecked-replicas.js";
+import { isUnchecked, standingOf } from "../../../controller/metadata/replica-standing.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { topicSettingText } from "../../../controller/metadata/topic-settings.js";
 import { offset, type NodeId } from "../../../platform/base/branded-id-types.js";
@@ -265,7 +265,7 @@ export class ReplicaRepair {
   #facts({ gaps: all, parts: { partition } }: RepairSources): RepairFacts {
     const { topic, role, log, tier, highWatermark } = this.replica;
     const { nodeId: self, coordination, defaults } = this.parts;
-    const isComplete = (id: NodeId) => !isUnchecked(partition, id) || !mayHaveDiscarded(partition, id);
+    const isComplete = (id: NodeId) => standingOf(partition, id) !== "discarded";
     const isCaughtUp = (id: NodeId) => {
       const follower = role.name === "leader" ? role.view.followers.get(id) : undefined;
       if (follower === undefined || follower.brokerEpoch !== coordination.image.broker(id)?.epoch) return false;

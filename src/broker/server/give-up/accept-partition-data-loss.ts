@@ -6,7 +6,7 @@
  * Needs ALTER on the cluster.
  */
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
-import { waitsForEnds } from "../../../controller/coordination/decide/elections.js";
+import { hasNoIntactReplica } from "../../../controller/metadata/replica-standing.js";
 import { copyStateOf, obstacleOf } from "../../../controller/coordination/decide/accept-data-loss.js";
 import { firstNewOffset } from "../../../controller/metadata/offset-after-data-loss.js";
 import { EMPTY_ROW, hasRecords, pendingFrom, rowOf, type TierRow } from "../../../controller/metadata/tier-table.js";
@@ -136,7 +136,7 @@ async function giveUp(services: BrokerServices, p: PartitionImage, request: Give
     // A broker that recreates the log on another disk registers again, which may cause the response to be lost.
     const now = coordination.image.topicById(topicId)?.partition(partition) ?? p;
     const isRaised = firstNewOffset(coordination.image, request.topic, partition) > firstBefore;
-    if (isRaised || (waitsForEnds(now) && !waitsForEnds(p))) return DONE;
+    if (isRaised || (hasNoIntactReplica(now) && !hasNoIntactReplica(p))) return DONE;
   }
   if (p.leader === null || outcome.error === "NONE") return outcome;
   const message = `the corrupt records were discarded, but the replica assignment was not updated (${outcome.message ?? outcome.error}); for an internal topic, restart broker ${p.leader}`;

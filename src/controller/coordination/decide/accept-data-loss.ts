@@ -21,6 +21,7 @@ import {
 import type { ReassignedRow } from "../../metadata/packed-partition-table.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import { conditionOf, lacksAwaitedDirectory } from "../../metadata/replica-disk-condition.js";
+import { withMarks } from "../../metadata/replica-standing.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { FIRST_NEW_OFFSET_MAX } from "../../../protocol/wire/internal/force-partition-recovery-api.js";
 import type { AdminReply, CommandOf } from "../admin-command-types.js";
@@ -28,7 +29,6 @@ import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed } from "./partition-change.js";
 import { RackSpread } from "../../../platform/base/rack-spread.js";
 import { placeReplicas } from "./placement.js";
-import { withMarks } from "./unchecked-replicas.js";
 
 /** The availability of a replica. A broker that is "down" may return, while "gone" means unregistered. */
 export type CopyState = "up" | "down" | "gone" | "failed disk";
@@ -114,7 +114,7 @@ export function decideGiveUp(
  * Chooses the new assignment, keeping the replication factor if there are enough brokers. Surviving replicas come
  * first, then other brokers, then brokers whose disk has failed.
  * @returns a null leader if only a broker with a failed disk is left. That broker creates an empty log on another disk,
- *   and is elected once it reports its log end (elections.ts).
+ *   and is elected once it reports its log end (compare-logs.ts).
  */
 function replicasAfter(
   image: ClusterImage,

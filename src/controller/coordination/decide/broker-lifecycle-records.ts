@@ -3,13 +3,14 @@
  * including the resulting changes to its partitions.
  */
 import { NO_UUID, type NodeId } from "../../../platform/base/branded-id-types.js";
-import type { BrokerRegistration, CrashReport, TopicIdPartition } from "../broker-facing-interface.js";
+import type { BrokerRegistration, CrashReport, LostReplica } from "../broker-facing-interface.js";
 import type { BrokerState, ClusterImage } from "../../metadata/image-implementation.js";
 import { CORDONED } from "../../metadata/cordon.js";
 import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import type { RowFacts } from "../../metadata/packed-partition-table.js";
 import { replay } from "../../metadata/replay.js";
 import { isConditionId } from "../../metadata/replica-disk-condition.js";
+import { damagedReplicas, hasNoIntactReplica } from "../../metadata/replica-standing.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -33,8 +34,8 @@ export type RegisterReply = { readonly ok: true; readonly again: RegisterAt | nu
 
 export interface Registering extends BrokerRegistration {
   /** Feature levels that the broker's build can read. */
-  readonly features: { readonly min: number; readonly max: number };
-  readonly lost: readonly TopicIdPartition[];
+  readonly features: BrokerState["features"];
+  readonly lost: readonly LostReplica[];
   /** Replace this incarnation's registration if its log directories differ. Older builds ignore the field. */
   readonly updatesDirectories?: true;
   /** The broker epoch. Set only in ZooKeeper mode, where ZooKeeper assigns it. */
@@ -137,7 +138,7 @@ export function decideRegister(
     records.push(...block.records);
   }
   const change = new DirectoryChange(image, ask);
-  if (change.isWiped || change.gone !== null || ask.lost.length > 0 || hasConditions(image)) {
+  if (change.isWiped || change.isOlderCopy || change.gone !== null || ask.lost.length > 0 || hasConditions(image)) {
     const left = limit - rowCount(records);
     const from = at.phase === "loss" ? at.cursor : START;
     if (left === 0) return { records, reply: { ok: true, again: { phase: "loss", cursor: from } } };
@@ -178,8 +179,8 @@ function rowCount(records: readonly MetadataRecord[]): number {
 
 /**
  * Removes the broker from the ISR and ELR of each partition that lost data in recovery, or of all partitions if its
- * disk is new. A partition with no eligible replica left waits until all replicas have reported their log end offsets
- * (elections.ts), because the first replica to return may not have the longest log.
+ * disk is new or an older copy. A replica that still has a part of its log stays eligible as "damaged", because it may
+ * have the newest records.
  */
 function lossBlock(
   image: ClusterImage,
@@ -190,30 +191,29 @@ function lossBlock(
 ): Block {
   const { isWiped, gone } = change;
   const id = ask.nodeId;
-  const lost = new Set(ask.lost.map((replica) => `${replica.topicId}/${replica.partition}`));
+  const lost = new Map(ask.lost.map((replica) => [`${replica.topicId}/${replica.partition}`, replica]));
   const all = isWiped || gone !== null || hasConditions(image);
   return changeBlock(
     image,
     { broker: id, wanted: (row) => row.holds && (all || row.inIsr || row.inElr), ...turn },
     context,
     (p, rules) => {
-      const isLost = isWiped || lost.has(`${p.topicId}/${p.index}`);
+      const loss = lost.get(`${p.topicId}/${p.index}`);
+      const isMissing = isWiped || loss?.isMissing === true;
+      const isLost = isMissing || change.isOlderCopy || loss !== undefined;
       const directoriesIn = (next: Pick<PartitionImage, "isr" | "elr" | "lastKnownElr">) => {
-        const directories = change.directoriesOf(p, next);
+        const directories = change.directoriesOf(p, next, isMissing);
         return same(directories, p.directories) ? {} : { directories };
       };
-      if (!isLost || (!p.isr.includes(id) && !p.elr.includes(id)))
-        return changed(p, { isr: p.isr, elr: p.elr, leader: p.leader, ...directoriesIn(p) });
-      const isr = p.isr.filter((member) => member !== id);
-      const elr = p.elr.filter((member) => member !== id);
-      const next = elected(p, isr, elr, {
-        image,
-        alive: (other) => isAlive(image, other),
-        minIsr: rules.minIsr(p),
-        unclean: rules.electsUnclean({ isr, elr }),
-        lost: isWiped || isr.length >= rules.minIsr(p) ? undefined : id,
-      });
-      const after = { ...next, lastKnownElr: next.isr.length + next.elr.length === 0 ? [id] : [] };
+      const without = (ids: readonly NodeId[]) => ids.filter((other) => other !== id);
+      const [isr, elr, before] = [without(p.isr), without(p.elr), damagedReplicas(p)];
+      const isListed = p.isr.includes(id) || p.elr.includes(id);
+      const damaged = isMissing ? without(before) : isListed && isLost ? [...before, id] : before;
+      if (!isListed || !isLost)
+        return changed(p, { isr: p.isr, elr: p.elr, leader: p.leader, damaged, ...directoriesIn(p) });
+      const alive = (other: NodeId) => isAlive(image, other);
+      const next = elected(p, isr, elr, { ...rules.of(p), alive, unclean: rules.electsUnclean({ isr, elr }) });
+      const after = { damaged, ...next, lastKnownElr: hasNoIntactReplica(next) ? [id] : [] };
       return changed(p, { ...after, ...directoriesIn(after) });
     },
   );
@@ -250,12 +250,11 @@ function fenceAfter(
   const discarded = new Set(named.map((replica) => `${replica.topicId}/${replica.partition}`));
   const wanted = (row: RowFacts) => row.inIsr || (row.inElr && crash !== null);
   const block = changeBlock(image, { broker: id, wanted, ...turn }, context, (p, rules) => {
-    const minIsr = rules.minIsr(p);
-    const { isr, elr } = p.isr.includes(id) ? withoutMember(p, id, minIsr) : p;
-    const next = elected(p, isr, elr, { image, alive, minIsr, unclean: rules.electsUnclean(p) });
+    const { isr, elr } = withoutMember(p, id);
+    const next = elected(p, isr, elr, { ...rules.of(p), alive, unclean: rules.electsUnclean(p) });
     if (crash === null) return changed(p, next);
     const hasDiscarded = crash.discarded === "all" || discarded.has(`${p.topicId}/${p.index}`);
-    return changed(p, { ...next, crashed: { id, hasDiscarded } });
+    return changed(p, { ...next, restarted: { id, as: hasDiscarded ? "discarded" : "crashed" } });
   });
   return inState(broker, { fenced: true, stopping: false }, block);
 }
@@ -273,8 +272,7 @@ export function unfenceBlock(image: ClusterImage, id: NodeId, turn: Turn, contex
     image,
     { broker: id, wanted: (row) => row.holds && row.leader < 0, ...turn },
     context,
-    (p, rules) =>
-      changed(p, elected(p, p.isr, p.elr, { image, alive, minIsr: rules.minIsr(p), unclean: rules.electsUnclean(p) })),
+    (p, rules) => changed(p, elected(p, p.isr, p.elr, { ...rules.of(p), alive, unclean: rules.electsUnclean(p) })),
   );
   return inState(broker, { fenced: false, stopping: false }, block);
 }
@@ -299,9 +297,8 @@ export function stopBlock(
   const block = changeBlock(image, { broker: id, wanted: (row) => row.inIsr, ...turn }, context, (p, rules) => {
     if (!p.isr.some(alive) && !p.elr.some(alive)) return null;
     if (of === "ordinary" && p.leader === id && isInternalTopic(image.topicById(p.topicId)?.name ?? "")) return null;
-    const minIsr = rules.minIsr(p);
-    const { isr, elr } = withoutMember(p, id, minIsr);
-    return changed(p, elected(p, isr, elr, { image, alive, minIsr, unclean: false }));
+    const { isr, elr } = withoutMember(p, id);
+    return changed(p, elected(p, isr, elr, { ...rules.of(p), alive, unclean: false }));
   });
   return inState(broker, { fenced: false, stopping: true }, block);
 }

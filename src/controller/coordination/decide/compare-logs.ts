@@ -1,178 +1,153 @@
 /**
- * Elects the leader of a partition whose candidate is unchecked (unchecked-replicas.ts). Every eligible replica had all
- * committed records before the crash, so of two, the longer log has them unless both are damaged. The last epoch only
- * breaks a tie, because no checksum covers it: a flipped bit could otherwise elect a log that has lost its end.
- * A former eligible replica leads only if it has records after the end of the eligible logs.
+ * Elects a leader if no eligible replica that runs is checked (metadata/replica-standing.ts). No timer takes part: one
+ * that expires loses records, and until then waits for replicas that cannot help.
  *
- * If all compared eligible replicas have crashed, the others are compared too, even if the wait has timed out. Such a
- * replica leads only if its log contains theirs: a higher epoch alone can lack committed records. It may have missed a
- * DeleteRecords request, so it first adopts their log start offset.
+ *   case        reports of eligible replicas                                      decision
+ *   two         one discarded nothing, and another nothing or is shorter          the longest log leads
+ *   all         none is missing, and one has no proven loss                       the longest log leads
+ *   proven      none is missing, and each has a proven loss                       the same, once all replicas report
+ *   lost        the replicas that may be complete have no log                     wait for the operator
+ *   otherwise                                                                     wait for the missing reports
+ *
+ * Unless a loss is proven, an ineligible replica that is down is not awaited, because min.insync.replicas says how many
+ * disks the user relies on. If it runs, it leads with a log that continues the longest one.
  */
+import { assert } from "../../../platform/base/assert.js";
 import type { NodeId } from "../../../platform/base/branded-id-types.js";
+import type { ElectionWait } from "../../../platform/base/election-wait.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { registeredBroker, type PartitionImage } from "../../metadata/image-interfaces.js";
 import type { PartitionChange } from "../../metadata/records.js";
-import { conditionOf } from "../../metadata/replica-disk-condition.js";
-import type { LeaderlessQuestion } from "../broker-facing-interface.js";
+import { conditionOf, isWithheld, lacksAwaitedDirectory } from "../../metadata/replica-disk-condition.js";
+import {
+  eligibleReplicas,
+  hasNoIntactReplica,
+  isUnchecked,
+  standingOf,
+  wasLastEligible,
+  type Standing,
+} from "../../metadata/replica-standing.js";
+import type { LeaderlessEnd } from "../broker-facing-interface.js";
 import { isAlive } from "./context.js";
-import type { ReportedEnd } from "./elections.js";
-import { changed, elected } from "./partition-change.js";
-import { canReportEnd, eligiblePeers, formerlyEligible, isUnchecked, mayHaveDiscarded } from "./unchecked-replicas.js";
+import { changed, elected, electedAlone, type TopicRules } from "./partition-change.js";
 
-/** How long an election waits for another replica. After a power loss, machines can boot minutes apart. */
-export const COMPARISON_WAIT_MS = { intact: 10_000, discarded: 300_000 } as const;
-
-export function comparisonWaitMs({ unchecked }: PartitionImage): number {
-  return unchecked?.hasDiscarded === true ? COMPARISON_WAIT_MS.discarded : COMPARISON_WAIT_MS.intact;
-}
-
-/** How long an election waits for the report or answer of a running replica that is not eligible. */
-const ANSWER_WAIT_MS = 10_000;
-
-/** The arguments of a `LeaderlessQuestion`, and the replica that must answer it. */
-export type Question = Pick<LeaderlessQuestion, "epoch" | "start"> & { readonly id: NodeId };
+/** A report is valid only for the broker epoch and the leader epoch in which it was made. */
+export type ReportedEnd = Omit<LeaderlessEnd, "topicId" | "partition"> & { readonly brokerEpoch: bigint };
 
 export type Comparison =
-  /** No eligible replica can lead, so the wait has not begun. */
-  | { readonly is: "no-candidate" }
-  /** `questions` is set, although it may be empty, if only running replicas are awaited. */
-  | { readonly is: "waiting"; readonly questions?: readonly Question[] }
-  /** `isTimedOut`: the leader may lack committed records. `missing`: the ineligible replicas that were awaited. */
-  | {
-      readonly is: "elected";
-      readonly row: PartitionChange;
-      readonly isTimedOut: boolean;
-      readonly missing?: readonly NodeId[];
-    };
+  | { readonly is: "elected"; readonly row: PartitionChange }
+  /** `raise` is set if the winner must first adopt the highest reported log start offset. */
+  | { readonly is: "waiting"; readonly wait: ElectionWait; readonly raise?: { id: NodeId; start: number } };
 
-export interface ComparisonFacts {
-  readonly reports: ReadonlyMap<NodeId, ReportedEnd>;
-  readonly waitedMs: number;
-  /** For how long only running replicas have been awaited. */
-  readonly pendingMs: number;
-  readonly minIsr: number;
-}
+type Log = ReportedEnd & { readonly id: NodeId; readonly standing: Standing };
 
 /** @param p a partition without a leader */
-export function compareLogs(image: ClusterImage, p: PartitionImage, facts: ComparisonFacts): Comparison {
-  const { minIsr } = facts;
-  const canLead = (id: NodeId) => isAlive(image, id) && conditionOf(p, id) !== "offline";
-  const eligible = [...p.isr, ...p.elr];
-  if (!eligible.some(canLead)) return { is: "no-candidate" };
-  const elect = (among: readonly NodeId[], checked: readonly NodeId[], isTimedOut = false): Comparison => {
-    const alive = (id: NodeId) => among.includes(id) && canLead(id);
-    const former = among.find((id) => !eligible.includes(id) && canLead(id));
-    const next = elected(p, p.isr, former === undefined ? p.elr : [...p.elr, former], {
-      image,
-      alive,
-      minIsr,
-      unclean: false,
-      checked: isTimedOut ? among : checked,
-    });
-    const row = next.leader === null ? null : changed(p, { ...next, checked });
-    return row === null ? { is: "waiting" } : { is: "elected", row, isTimedOut };
-  };
-  // The other replicas may have been unregistered or rolled back since the wait began.
-  const plain = elect(eligible, []);
-  if (plain.is === "elected") return plain;
+export function compareLogs(
+  image: ClusterImage,
+  p: PartitionImage,
+  reports: ReadonlyMap<NodeId, ReportedEnd>,
+  rules: TopicRules,
+): Comparison {
+  assert(p.leader === null, "logs are compared only while they cannot change");
+  const hasLog = (id: NodeId) => conditionOf(p, id) !== "offline" && !lacksAwaitedDirectory(image, p, id);
+  const runs = (id: NodeId) => isAlive(image, id) && hasLog(id);
+  const atOnce = elected(p, p.isr, p.elr, { ...rules.of(p), alive: runs, unclean: false });
+  const row = atOnce.leader === null ? null : changed(p, atOnce);
+  if (row !== null) return { is: "elected", row };
 
-  const endsOf = (ids: readonly NodeId[]) =>
-    ids.flatMap((id) => {
-      const end = facts.reports.get(id);
-      const isCurrent = end?.brokerEpoch === image.broker(id)?.epoch && end?.leaderEpoch === p.leaderEpoch;
-      return end !== undefined && isCurrent ? [{ id, ...end }] : [];
-    });
-  const [ends, formerEnds] = [endsOf(eligible), endsOf(formerlyEligible(p))];
-  const bestOf = (own: readonly ReplicaEnd[], former: readonly ReplicaEnd[]) => {
-    const ahead = former.filter((one) => own.length > 0 && own.every((other) => continues(p, one, other)));
-    return longestOf(ahead.length > 0 ? ahead : own.filter((one) => own.every(({ end }) => one.end >= end)));
+  // No replica is eligible after an operator has given up the only one.
+  const eligible = eligibleReplicas(p).length > 0 ? eligibleReplicas(p) : p.replicas;
+  const waiting = (why: ElectionWait["why"], awaited: readonly NodeId[]) => {
+    const unchecked = eligible.filter((id) => runs(id) && isUnchecked(p, id));
+    return { is: "waiting", wait: { why, awaited, unchecked } } as const;
   };
-  // One other eligible replica is enough, because the rest may be permanently lost. Former ones are known to be
-  // damaged, so none of them can stand in for another replica.
-  const hasFormerEnd = (id: NodeId) => formerEnds.some((one) => one.id === id);
-  const hasPeerEnds = ({ id }: ReplicaEnd) => !isUnchecked(p, id) || eligiblePeers(image, p, id).every(hasFormerEnd);
-  const isCompared = (ends.length > 1 || ends.some(hasPeerEnds)) && bestOf(ends, formerEnds).some(canLead);
-  const isDue = facts.waitedMs >= comparisonWaitMs(p);
-  if (!isCompared && !isDue) return { is: "waiting" };
-  const counts = ({ id }: ReplicaEnd) => isCompared || canLead(id);
-  const [own, former] = [ends.filter(counts), formerEnds.filter(counts)];
-  const longest = bestOf(own, former);
-  if (longest.length === 0) return elect(eligible, [], true);
-  if (!own.every(({ id }) => isUnchecked(p, id))) return elect(longest, isCompared ? longest : [], !isCompared);
+  const logs = p.replicas.flatMap((id) => {
+    const report = reports.get(id);
+    const isValid = report?.brokerEpoch === image.broker(id)?.epoch && report?.leaderEpoch === p.leaderEpoch;
+    return report !== undefined && isValid && hasLog(id) ? [{ ...report, id, standing: standingOf(p, id) }] : [];
+  });
+  const running = logs.filter(({ id }) => runs(id));
+  const candidates = running.filter(({ id }) => eligible.includes(id));
+  const best = longest(candidates, running);
+  // The report of a broker that has stopped since can confirm a log, but not replace it.
+  const compared = logs.filter(({ id, end }) => eligible.includes(id) && (runs(id) || end <= (best?.end ?? -1)));
 
-  // None is known to be complete, and an ineligible replica may have the only intact copy of the last records.
-  const compared = [...own, ...former];
-  const others = p.replicas.filter((id) => !compared.some((one) => one.id === id) && canReportEnd(image, p, id));
-  // A process reports only what its own recovery discarded, whereas the mark survives a restart.
-  const hasDiscarded = (one: ReplicaEnd) => one.hasDiscarded === true || mayHaveDiscarded(p, one.id);
-  // Two logs, of which one looks intact, are rarely both short, so they wait only for running replicas.
-  const down = own.length === 1 || own.every(hasDiscarded) ? others.filter((id) => !canLead(id)) : [];
-  if (down.length > 0 && !isDue) return { is: "waiting" };
-  const silent = others.filter((id) => canLead(id) && endsOf([id]).length === 0);
-  const best = compared.filter(({ id }) => longest.includes(id));
-  // A leader with a torn write that nobody supplies waits for every registered replica, which only additional records
-  // before that hole justify. A replica without a report may run 0.5.0, or be down and not fenced yet.
-  const running = endsOf(p.replicas.filter(canLead));
-  const canAllAnswer = running.length === p.replicas.filter((id) => registeredBroker(image, id) !== null).length;
-  const isWorthLeading = ({ id, torn = [] }: ReplicaEnd, other: ReplicaEnd) => {
-    const suppliedEnd = Math.max(...running.map((one) => (one.id === id ? 0 : one.end)));
-    return (
-      torn.every(({ base, next }) => base > other.end || next <= suppliedEnd) || hasDiscarded(other) || canAllAnswer
-    );
-  };
-  const longer = endsOf(others).filter(
-    (one) => canLead(one.id) && best.every((other) => continues(p, one, other) && isWorthLeading(one, other)),
-  );
-  const ahead = longer.filter((one) => best.every((other) => contains(one, other) === true));
-  const questions = longer.flatMap((one) => questionsFor(one, best, ahead.includes(one)));
-  const pending = [...silent, ...questions.map(({ id }) => id)];
-  const answerWaitMs = silent.length > 0 && own.every(hasDiscarded) && !isDue ? Infinity : ANSWER_WAIT_MS;
-  if (pending.length > 0 && facts.pendingMs < answerWaitMs) return { is: "waiting", questions };
-  const winners = longestOf(ahead);
-  const chosen = winners.length > 0 ? winners : longest;
-  const awaited = [...down, ...pending];
-  const decision = elect(chosen, isCompared ? chosen : [], !isCompared || awaited.length > 0);
-  return decision.is === "elected" ? { ...decision, missing: awaited } : decision;
+  // A failed or missing disk may return, which is worth waiting for only if all other logs are known to be damaged.
+  const isAllDamaged = compared.every(({ standing }) => standing === "damaged");
+  const hasNothing = (id: NodeId) =>
+    registeredBroker(image, id) === null ? !wasLastEligible(p, id) : !hasLog(id) && !isWithheld(p, id) && !isAllDamaged;
+  // A hole at the end of a log is an ordinary result of a power loss, and proves nothing.
+  const isLossProven = best !== undefined && isAllDamaged && !compared.some(({ isTorn }) => isTorn);
+  // 0.6.0 stored no marks once the ISR and the ELR were empty, so any replica of such a partition may be eligible.
+  const needed = isLossProven || (hasNoIntactReplica(p) && p.unchecked === undefined) ? p.replicas : eligible;
+  const missing = needed.filter((id) => ![...compared, ...running].some((log) => log.id === id) && !hasNothing(id));
+
+  // An ineligible replica on a full disk may be unable to create a log to report.
+  const willReport = (id: NodeId) => runs(id) && (eligible.includes(id) || conditionOf(p, id) !== "full");
+  const silent = p.replicas.filter((id) => willReport(id) && !logs.some((log) => log.id === id));
+  if (silent.length > 0 && eligible.some(runs)) return waiting("reports", silent);
+  if (best === undefined || (missing.length > 0 && !hasAgreeingPair(compared))) {
+    const mayReturn = missing.filter((id) => registeredBroker(image, id) !== null && (hasLog(id) || isWithheld(p, id)));
+    if (mayReturn.length === 0) return waiting("lost", missing.length > 0 ? missing : eligible);
+    return waiting(best === undefined ? "down" : compared.length > 1 ? "discarded" : "crashed", mayReturn);
+  }
+
+  const leader = continuation(best, running) ?? best;
+  const starts = logs
+    .filter((log) => eligible.includes(log.id) || contains(leader, log))
+    .map(({ start }) => start ?? 0);
+  const start = Math.min(leader.end, Math.max(...starts));
+  if ((leader.start ?? start) < start) return { ...waiting("reports", [leader.id]), raise: { id: leader.id, start } };
+  assert(runs(leader.id) && leader.end >= best.end, "the leader runs, and has every record of the best eligible log");
+  const election = changed(p, electedAlone(p, leader.id, { ...rules.of(p), unclean: isAllDamaged }));
+  assert(election !== null, "an election changes the leader");
+  return { is: "elected", row: election };
 }
 
-type ReplicaEnd = ReportedEnd & { readonly id: NodeId };
+function isIntact({ standing }: Log): boolean {
+  return standing === "checked" || standing === "crashed";
+}
+
+/** Whether two logs confirm each other. Only faults on both disks could have removed a committed record from both. */
+function hasAgreeingPair(logs: readonly Log[]): boolean {
+  return logs.some((a) => isIntact(a) && logs.some((b) => b !== a && (isIntact(b) || b.end < a.end)));
+}
+
+/** Whether no other replica can repair the log's last corrupt range, at which its replication would stop. */
+function isBlocked({ id, lastCorrupt }: Log, running: readonly Log[]): boolean {
+  return lastCorrupt !== undefined && running.every((other) => other.id === id || other.end < lastCorrupt.next);
+}
 
 /**
- * Whether a former eligible replica may have committed records that an eligible one lacks. The eligible log is then a
- * prefix of the former one, so a higher epoch alone, which may be empty, proves nothing.
+ * Every eligible log once had all committed records, so the one with the highest offset has kept the most of them. The
+ * last epoch only breaks a tie: no checksum covers it, and a log can have a high epoch and still have lost its end.
  */
-function continues(p: PartitionImage, former: ReplicaEnd, eligible: ReplicaEnd): boolean {
-  const { lastEpoch, end, lastCorrupt } = former;
-  if (end <= eligible.end || (lastEpoch >= 0 && lastEpoch < eligible.lastEpoch)) return false;
-  if (lastCorrupt === undefined || lastCorrupt.next <= eligible.end) return true;
-  // The eligible replica cannot supply this range, which would block the partition until an operator gives it up. The
-  // range was never committed unless the eligible log is damaged too, so only discarded data justifies the outage.
-  // The former replica's counts only until it has led: it then hands over if no other replica supplies the range.
-  const hasDiscarded = mayHaveDiscarded(p, eligible.id) || mayHaveDiscarded(p, former.id);
-  return hasDiscarded && (lastCorrupt.base > eligible.end || lastCorrupt.next < end);
+function longest(eligible: readonly Log[], running: readonly Log[]): Log | undefined {
+  const usable = eligible.filter((log) => !isBlocked(log, running));
+  // A range that an intact eligible log lacks was never committed.
+  const candidates = usable.some(isIntact) ? usable : eligible;
+  const length = ({ end, lastCorrupt }: Log) => (lastCorrupt?.next === end ? lastCorrupt.base : end);
+  const isDamaged = ({ standing }: Log) => Number(standing === "damaged");
+  return candidates.toSorted(
+    (a, b) => length(b) - length(a) || isDamaged(a) - isDamaged(b) || b.lastEpoch - a.lastEpoch,
+  )[0];
 }
 
-/** Logs with the same leader epoch at an offset are equal up to there. Undefined if the report does not tell. */
-function contains({ lastEpoch, earlier, highWatermark = 0 }: ReportedEnd, other: ReportedEnd): boolean | undefined {
-  // A log whose records have all been deleted may have no epoch. Its end is committed.
-  if (other.end === 0 || other.lastEpoch < 0) return highWatermark >= other.end;
-  if (lastEpoch === other.lastEpoch) return true;
-  if (lastEpoch < 0) return false;
-  if (earlier === undefined || other.lastEpoch < earlier.epoch || other.lastEpoch > earlier.upTo) return undefined;
-  return earlier.epoch === other.lastEpoch && earlier.end >= other.end;
+/**
+ * Finds an ineligible log that has all of `best` and more, which matters if `best` has lost its end unnoticed. Such logs
+ * may have diverged from each other, and then only the later epoch can have committed records.
+ */
+function continuation(best: Log, running: readonly Log[]): Log | undefined {
+  const hasCommitted = (log: Log) =>
+    (log.lastEpoch >= best.lastEpoch || log.lastEpoch < 0) && (log.highWatermark ?? 0) >= best.end;
+  return running
+    .filter((log) => log.standing === "ineligible" && log.end > best.end && !isBlocked(log, running))
+    .filter((log) => contains(log, best) || hasCommitted(log))
+    .toSorted((a, b) => b.lastEpoch - a.lastEpoch || b.end - a.end)[0];
 }
 
-/** Only a log that contains the best ones may adopt their start, because its producer state there must be theirs. */
-function questionsFor(one: ReplicaEnd, best: readonly ReplicaEnd[], isAhead: boolean): readonly Question[] {
-  const start = Math.max(...best.map((other) => other.start ?? 0));
-  const about = isAhead ? best[0] : best.find((other) => contains(one, other) === undefined);
-  if (about === undefined || (isAhead && (one.start ?? start) >= start)) return [];
-  return [{ id: one.id, epoch: about.lastEpoch, start: isAhead ? start : 0 }];
-}
-
-function longestOf(ends: readonly ReplicaEnd[]): readonly NodeId[] {
-  // A log whose records have all expired may have no epoch, but still has its end offset.
-  const hasEpochs = ends.every(({ lastEpoch }) => lastEpoch >= 0);
-  const order = (a: ReportedEnd, b: ReportedEnd) => (hasEpochs ? a.lastEpoch - b.lastEpoch : 0) || a.end - b.end;
-  return ends.filter((one) => ends.every((other) => order(one, other) >= 0)).map(({ id }) => id);
+/** Logs with the same leader epoch at an offset are equal up to there. */
+function contains({ end, lastEpoch, epochs = [] }: Log, other: Log): boolean {
+  const epochThere = epochs.findLast(({ start }) => start < other.end)?.epoch;
+  return end >= other.end && other.lastEpoch >= 0 && [lastEpoch, epochThere].includes(other.lastEpoch);
 }

@@ -151,16 +151,8 @@ function consequences(
     { broker: null, wanted: (row) => row.elrBits !== 0 || row.leader < 0 },
     context,
     (p, rules) => {
-      const minIsr = rules.minIsr(p);
-      return changed(
-        p,
-        elected(p, p.isr, p.isr.length >= minIsr ? [] : p.elr, {
-          image: next,
-          alive: (id) => isAlive(next, id),
-          minIsr,
-          unclean: requested.has(p.topicId) ? rules.unclean : rules.electsUnclean(p),
-        }),
-      );
+      const unclean = requested.has(p.topicId) ? rules.unclean : rules.electsUnclean(p);
+      return changed(p, elected(p, p.isr, p.elr, { ...rules.of(p), alive: (id) => isAlive(next, id), unclean }));
     },
   );
   return [...changes, ...finishedRecords(replayed(next, changes), context)];

@@ -11,6 +11,8 @@ import type { BrokerSettingName } from "../../metadata/broker-settings.js";
 export interface DecideContext {
   /** Whether a drain has failed, so that the partition's leader must stay (lifecycle/planned-changes.ts). */
   readonly isLagging?: ((partition: { readonly topicId: Uuid; readonly partition: number }) => boolean) | undefined;
+  /** Whether the broker has a session with this controller, and its heartbeat is not overdue. */
+  readonly isHeard?: (id: NodeId) => boolean;
   /** The controller's static configuration, which cluster-wide dynamic settings override. */
   readonly defaults: BrokerDefaults;
   /** Returns a broker setting's value, ignoring dynamic settings. */

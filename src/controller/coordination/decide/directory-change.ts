@@ -17,11 +17,10 @@ import {
   withAwaited,
   withCondition,
 } from "../../metadata/replica-disk-condition.js";
+import { wasLastEligible } from "../../metadata/replica-standing.js";
 import type { BrokerRegistration } from "../broker-facing-interface.js";
-import { wasLastEligible } from "./elections.js";
 
 type Eligible = Parameters<typeof wasLastEligible>[0];
-type Registering = BrokerRegistration & { readonly features: { readonly max: number } };
 
 /**
  * How many former sets of log directories are kept per broker. A partition that waits for an older set resumes only
@@ -36,6 +35,8 @@ export class DirectoryChange {
    * fail in turn, the one that has returned may have complete logs, which the broker checks as after any other change.
    */
   readonly isWiped: boolean;
+  /** Whether a directory was last shut down before the previous registration, and so lacks what was written since. */
+  readonly isOlderCopy: boolean;
   /** The digest of the previous directories if one has disappeared; null if none has, or below feature level 6. */
   readonly gone: Uuid | null;
   /** The new value of `BrokerImage.formerDirectories`. */
@@ -44,7 +45,7 @@ export class DirectoryChange {
 
   constructor(
     image: ClusterImage,
-    readonly ask: Registering,
+    readonly ask: BrokerRegistration,
   ) {
     const old = image.broker(ask.nodeId);
     const before = old?.directories ?? [];
@@ -52,24 +53,28 @@ export class DirectoryChange {
     const hasBoth = (set: readonly Uuid[]) =>
       [before, ask.directories].every((ids) => ids.some((id) => set.includes(id)));
     this.isWiped = old !== null && ![before, ...(old.formerDirectories ?? [])].some(hasBoth);
+    const { incarnation, previousBrokerEpoch: epoch } = ask;
+    // Unregistering a broker also raises its epoch.
+    const isRestart = old !== null && old.unregistered !== true && old.incarnation !== incarnation;
+    this.isOlderCopy = isRestart && epoch >= 0n && epoch < old.epoch;
     const isRecorded = image.featureLevel >= MISSING_LOGS_LEVEL && before.length > 0;
     this.gone = isRecorded && gone.length > 0 ? digestOf(before) : null;
     const sets = isRecorded ? [before, ...(old?.formerDirectories ?? [])] : [];
     this.former = sets.filter((set) => digestOf(set) !== digestOf(ask.directories)).slice(0, FORMER_SETS_MAX);
     // A broker excluded from a takeover of Kafka has never had a directory, and its data loss was already accepted.
-    this.#marksOffline = ask.features.max >= MISSING_LOGS_LEVEL && before.length > 0;
+    this.#marksOffline = before.length > 0;
   }
 
   /**
    * Returns the partition's directory ids after the registration. Disk conditions that the broker reported are cleared,
-   * since it may now run an older build that would never clear them. The exception is the last eligible replica: a new
-   * disk may be an empty mount point or a mistyped path, so that replica is offline until the broker finds a log or the
-   * loss is accepted.
+   * and it reports again those that still hold. The exception is the last eligible replica: a missing log may be due to
+   * an empty mount point or a mistyped path, so that replica is offline until the broker finds a log or the loss is
+   * accepted.
    */
-  directoriesOf(p: PartitionImage, next: Eligible): readonly Uuid[] {
+  directoriesOf(p: PartitionImage, next: Eligible, isMissing: boolean): readonly Uuid[] {
     const id = this.ask.nodeId;
     const [own = NO_UUID] = this.ask.directories;
-    const mayBeMissing = this.isWiped || conditionOf(p, id) === "offline";
+    const mayBeMissing = isMissing || conditionOf(p, id) === "offline";
     const condition = this.#marksOffline && mayBeMissing && wasLastEligible(next, id) ? "offline" : "online";
     const awaited = this.#awaited(p, next);
     if (awaited !== null) return withAwaited(p, id, condition, awaited);

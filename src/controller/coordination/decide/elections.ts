@@ -1,15 +1,13 @@
-/** Partition leader elections: on request, to restore preferred leaders, and when no replica is eligible. */
-import type { Epoch, NodeId } from "../../../platform/base/branded-id-types.js";
+/** Partition leader elections: on request, and to restore preferred leaders. */
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { AdminReply, AdminResult, CommandOf } from "../admin-command-types.js";
-import type { LeaderlessEnd } from "../broker-facing-interface.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import type { RowFacts } from "../../metadata/packed-partition-table.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
-import { conditionOf, lacksAwaitedDirectory } from "../../metadata/replica-disk-condition.js";
+import { conditionOf } from "../../metadata/replica-disk-condition.js";
 import { isAlive, laggingMessage, mustKeepLeader, type DecideContext, type Decision } from "./context.js";
-import { changed, changeEach, elected, topicRules } from "./partition-change.js";
-import { needsComparison } from "./unchecked-replicas.js";
+import { changed, changeEach, elected, topicRules, type TopicRules } from "./partition-change.js";
 
 export function decideElections(
   image: ClusterImage,
@@ -36,10 +34,8 @@ export function decideElections(
       });
       continue;
     }
-    const decision =
-      command.type === "preferred"
-        ? toPreferred(image, p)
-        : toAny(image, p, topicRules(image, topic.name, context).minIsr(p));
+    const elect = command.type === "preferred" ? toPreferred : toAny;
+    const decision = elect(image, p, topicRules(image, topic.name, context));
     if (typeof decision !== "string" && mustKeepLeader(p, context)) {
       const message = laggingMessage(`${one.topic}-${one.partition}`, decision.leader);
       results.push({ error: "PREFERRED_LEADER_NOT_AVAILABLE", message, name: one.topic, partition: one.partition });
@@ -71,23 +67,23 @@ function* needing(
 function toPreferred(
   image: ClusterImage,
   p: PartitionImage,
+  rules: TopicRules,
 ): PartitionChange | "ELECTION_NOT_NEEDED" | "PREFERRED_LEADER_NOT_AVAILABLE" {
   const [preferred] = p.replicas;
   if (preferred === undefined || p.leader === preferred) return "ELECTION_NOT_NEEDED";
   if (!p.isr.includes(preferred) || !isAlive(image, preferred)) return "PREFERRED_LEADER_NOT_AVAILABLE";
   if (conditionOf(p, preferred) !== "online") return "PREFERRED_LEADER_NOT_AVAILABLE";
-  // A replica that has crashed may lack committed records, so only a log comparison elects it.
-  if (needsComparison(image, p, preferred)) return "PREFERRED_LEADER_NOT_AVAILABLE";
-  return changed(p, { isr: p.isr, elr: p.elr, leader: preferred }) ?? "ELECTION_NOT_NEEDED";
+  const next = elected(p, p.isr, p.elr, { ...rules.of(p), alive: (id) => id === preferred, unclean: false });
+  return next.leader === null ? "PREFERRED_LEADER_NOT_AVAILABLE" : (changed(p, next) ?? "ELECTION_NOT_NEEDED");
 }
 
 function toAny(
   image: ClusterImage,
   p: PartitionImage,
-  minIsr: number,
+  rules: TopicRules,
 ): PartitionChange | "ELECTION_NOT_NEEDED" | "ELIGIBLE_LEADERS_NOT_AVAILABLE" {
   if (p.leader !== null) return "ELECTION_NOT_NEEDED";
-  const next = elected(p, p.isr, p.elr, { image, alive: (id: NodeId) => isAlive(image, id), minIsr, unclean: true });
+  const next = elected(p, p.isr, p.elr, { ...rules.of(p), alive: (id) => isAlive(image, id), unclean: true });
   return next.leader === null ? "ELIGIBLE_LEADERS_NOT_AVAILABLE" : (changed(p, next) ?? "ELECTION_NOT_NEEDED");
 }
 
@@ -129,62 +125,8 @@ export function rebalanceRecords(
     (row.isrBits & 1) !== 0 &&
     (to === null || row.preferred === to) &&
     !cannotConnect(row.leader as NodeId, row.preferred as NodeId);
-  return changeEach(image, { broker: null, wanted: movable, limit }, context, (p) => {
-    const decision = toPreferred(image, p);
+  return changeEach(image, { broker: null, wanted: movable, limit }, context, (p, rules) => {
+    const decision = toPreferred(image, p, rules);
     return typeof decision === "string" || mustKeepLeader(p, context) ? null : decision;
   });
-}
-
-export interface ReportedEnd {
-  /** The reporting broker's epoch. A later incarnation may have lost records. */
-  readonly brokerEpoch: bigint;
-  /** The leader epoch at the time of the report. The log may grow in a later epoch. */
-  readonly leaderEpoch: Epoch;
-  readonly lastEpoch: number;
-  readonly end: number;
-  readonly lastCorrupt?: LeaderlessEnd["lastCorrupt"];
-  readonly earlier?: LeaderlessEnd["earlier"];
-  readonly torn?: LeaderlessEnd["torn"];
-  readonly highWatermark?: LeaderlessEnd["highWatermark"];
-  readonly start?: LeaderlessEnd["start"];
-  readonly hasDiscarded?: LeaderlessEnd["hasDiscarded"];
-}
-
-/** Whether the partition has neither a leader nor an eligible replica, so that log end offsets must be compared. */
-export function waitsForEnds(p: PartitionImage): boolean {
-  return p.leader === null && p.isr.length === 0 && p.elr.length === 0;
-}
-
-/** Whether no replica is eligible and `id` was the last. Only its former log is known to have all committed records. */
-export function wasLastEligible(p: Pick<PartitionImage, "isr" | "elr" | "lastKnownElr">, id: NodeId): boolean {
-  return p.isr.length === 0 && p.elr.length === 0 && p.lastKnownElr.includes(id);
-}
-
-/**
- * Elects a leader for a partition without eligible replicas. Waits until all replicas have reported their log ends, and
- * then picks the largest (epoch, end offset).
- */
-export function recoverRecords(
-  image: ClusterImage,
-  topicId: PartitionImage["topicId"],
-  index: number,
-  ends: ReadonlyMap<NodeId, ReportedEnd>,
-): readonly MetadataRecord[] {
-  const p = image.topicById(topicId)?.partition(index) ?? null;
-  if (p === null || !waitsForEnds(p)) return [];
-  const isNew = (end: ReportedEnd | undefined, id: NodeId) =>
-    end?.brokerEpoch === image.broker(id)?.epoch && end?.leaderEpoch === p.leaderEpoch;
-  if (!p.replicas.every((id) => isAlive(image, id) && isNew(ends.get(id), id))) return [];
-  // Even the longest log may be incomplete while the last eligible replica is missing a log directory. In simulations,
-  // a negative end offset means that the operator accepts the loss.
-  if (p.lastKnownElr.some((id) => lacksAwaitedDirectory(image, p, id) && (ends.get(id)?.end ?? 0) >= 0)) return [];
-  const best = [...p.replicas].sort((a, b) => {
-    const [x, y] = [ends.get(a) as ReportedEnd, ends.get(b) as ReportedEnd];
-    return y.lastEpoch - x.lastEpoch || y.end - x.end;
-  })[0];
-  const row =
-    best === undefined
-      ? null
-      : changed(p, { isr: [best], elr: [], lastKnownElr: [], leader: best, recovering: true, unclean: true });
-  return row === null ? [] : [{ kind: "partitions-changed", topicId, rows: [row] }];
 }

@@ -8,19 +8,18 @@ import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import { conditionOf } from "../../metadata/replica-disk-condition.js";
+import { withMarks } from "../../metadata/replica-standing.js";
 import { isAlive, mustKeepLeader, type DecideContext, type Decision } from "./context.js";
-import { changed, eligibleBeside, elected, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
+import { changed, elected, listed, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
 import { finished, onlyRemoves } from "./reassign.js";
 import { mayJoin } from "./replica-disk-conditions.js";
-import { withMarks } from "./unchecked-replicas.js";
 
 /** Moves leadership off a broker that is stopping or has a stalled disk, once another live replica is in the ISR. */
 function handedOver(image: ClusterImage, p: PartitionImage, rules: TopicRules): PartitionChange | null {
   const alive = (id: NodeId) => isAlive(image, id);
   if (p.leader === null || alive(p.leader) || !p.isr.some(alive)) return null;
-  const minIsr = rules.minIsr(p);
-  const { isr, elr } = withoutMember(p, p.leader, minIsr);
-  return changed(p, elected(p, isr, elr, { image, alive, minIsr, unclean: false }));
+  const { isr, elr } = withoutMember(p, p.leader);
+  return changed(p, elected(p, isr, elr, { ...rules.of(p), alive, unclean: false }));
 }
 
 /**
@@ -28,11 +27,15 @@ function handedOver(image: ClusterImage, p: PartitionImage, rules: TopicRules): 
  * all committed records: it is in the ISR, or in the ELR while nothing can be committed (KIP-966). The former leader
  * remains eligible.
  */
-function resigned(image: ClusterImage, p: PartitionImage, successor: NodeId, minIsr: number): PartitionChange | null {
+function resigned(
+  image: ClusterImage,
+  p: PartitionImage,
+  successor: NodeId,
+  rules: TopicRules,
+): PartitionChange | null {
   if (successor === p.leader || p.recovering) return null;
-  const elr = p.isr.length < minIsr ? p.elr : [];
   const alive = (id: NodeId) => id === successor && isAlive(image, id) && conditionOf(p, id) !== "full";
-  const next = elected(p, p.isr, elr, { image, alive, minIsr, unclean: false });
+  const next = elected(p, p.isr, p.elr, { ...rules.of(p), alive, unclean: false });
   return next.leader === null ? null : changed(p, next);
 }
 
@@ -61,7 +64,7 @@ export function decideIsr(
     if (ask.partitionEpoch < p.partitionEpoch) return reject("INVALID_UPDATE_VERSION");
     if (ask.partitionEpoch > p.partitionEpoch) return reject("NOT_CONTROLLER");
     if (ask.successor !== undefined) {
-      const row = resigned(image, p, ask.successor, topicRules(image, topic.name, context).minIsr(p));
+      const row = resigned(image, p, ask.successor, topicRules(image, topic.name, context));
       if (row === null) return reject("INELIGIBLE_REPLICA");
       taken.add(key);
       records.push({ kind: "partitions-changed", topicId: ask.topicId, rows: [row] });
@@ -84,10 +87,10 @@ export function decideIsr(
     const ordered = p.replicas.filter((id) => isr.includes(id));
     const row = changed(p, {
       isr: ordered,
-      elr: eligibleBeside(p, ordered, rules.minIsr(p)),
+      // The leader has accepted this ISR, and commits without the other replicas if it is large enough.
+      ...(ordered.length >= rules.minIsr(p) ? { elr: [], damaged: [] } : { elr: listed(p, ordered) }),
       leader: p.leader,
       recovering: p.recovering && !ask.recovered,
-      forgetsFormer: ordered.length >= rules.minIsr(p),
     });
     if (row === null) return outcomeOf(p);
     taken.add(key);

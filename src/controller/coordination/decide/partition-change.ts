@@ -1,15 +1,22 @@
 /** Pure functions that compute a partition's next leader, ISR and ELR (KIP-497, KIP-841, KIP-903, KIP-966). */
+import { assert } from "../../../platform/base/assert.js";
 import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { awaitsFirstStart, replicationFactor, type PartitionImage } from "../../metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import type { RowFacts } from "../../metadata/packed-partition-table.js";
 import { conditionOf, withoutAwaited } from "../../metadata/replica-disk-condition.js";
+import {
+  hasSameMarks,
+  isUnchecked,
+  marksAfter,
+  standingOf,
+  type StandingChange,
+} from "../../metadata/replica-standing.js";
 import { effectiveMinIsr, topicSettingText } from "../../metadata/topic-settings.js";
 import type { DecideContext } from "./context.js";
-import { isUnchecked, needsComparison, uncheckedAfter, withMarks, type MarkChange } from "./unchecked-replicas.js";
 
-export interface NextPartition extends MarkChange {
+export interface NextPartition extends StandingChange {
   readonly isr: readonly NodeId[];
   readonly elr: readonly NodeId[];
   readonly lastKnownElr?: readonly NodeId[];
@@ -24,11 +31,9 @@ export interface NextPartition extends MarkChange {
 export function changed(p: PartitionImage, next: NextPartition): PartitionChange | null {
   const recovering = next.recovering ?? p.recovering;
   const lastKnownElr = next.lastKnownElr ?? (next.isr.length + next.elr.length === 0 ? p.lastKnownElr : []);
-  const marks = uncheckedAfter(p, next);
+  const marks = marksAfter(p, { replicas: p.replicas, ...next, lastKnownElr }, next);
   if (
-    same(marks.unchecked?.replicas ?? [], p.unchecked?.replicas ?? []) &&
-    marks.unchecked?.hasDiscarded === p.unchecked?.hasDiscarded &&
-    same(marks.unchecked?.intact ?? [], p.unchecked?.intact ?? []) &&
+    hasSameMarks(marks, p) &&
     next.directories === undefined &&
     next.leader === p.leader &&
     same(next.isr, p.isr) &&
@@ -37,6 +42,11 @@ export function changed(p: PartitionImage, next: NextPartition): PartitionChange
     recovering === p.recovering
   )
     return null;
+  assert(next.leader === null || next.isr.includes(next.leader), "the leader is in the ISR");
+  assert(
+    next.leader === null || p.leader === null || next.unclean === true || standingOf(p, next.leader) !== "ineligible",
+    "only an unclean election replaces a leader with an ineligible replica",
+  );
   return {
     index: p.index,
     isr: next.isr,
@@ -65,83 +75,68 @@ export function same<T>(a: readonly T[], b: readonly T[]): boolean {
   return a.length === b.length && a.every((one, i) => one === b[i]);
 }
 
-export interface LeaderRules extends Pick<MarkChange, "lost"> {
-  readonly image: ClusterImage;
+export interface LeaderRules extends PartitionRules {
   /** Whether the broker may currently lead. */
   readonly alive: (id: NodeId) => boolean;
-  readonly minIsr: number;
   /** Whether a replica outside the ISR and ELR may be elected, and an unchecked one without a comparison. */
   readonly unclean: boolean;
-  /** Unchecked replicas that need no further comparison. */
-  readonly checked?: readonly NodeId[];
 }
 
 /**
  * Returns the next leader, ISR and ELR. Candidates come from the ISR, then from the ELR, and from other replicas only
- * in an unclean election. A replica on a failed disk is never elected. If the candidate is unchecked, the partition
+ * in an unclean election. A replica on a failed disk is never elected. If all candidates are unchecked, the partition
  * has no leader until compare-logs.ts elects one.
  */
 export function elected(
   p: PartitionImage,
   isr: readonly NodeId[],
   elr: readonly NodeId[],
-  given: LeaderRules,
+  rules: LeaderRules,
 ): NextPartition {
-  const { lost, minIsr } = given;
-  if (p.unchecked === undefined && lost === undefined) return chosen(p, isr, elr, given);
-  // The choice must see the marks that will be stored: a wait without them would never end.
-  const forgetsFormer = p.isr.length >= minIsr;
-  const marks = uncheckedAfter(p, { isr, elr, leader: p.leader, lost, forgetsFormer });
-  const next = chosen(withMarks(p, marks), isr, elr, given);
-  const isSettled = next.unclean === true || next.isr.length >= minIsr;
-  return isSettled ? { ...next, forgetsFormer: true } : { ...next, lost, forgetsFormer };
-}
-
-function chosen(p: PartitionImage, isr: readonly NodeId[], elr: readonly NodeId[], given: LeaderRules): NextPartition {
-  const rules = { ...given, alive: (id: NodeId) => given.alive(id) && conditionOf(p, id) !== "offline" };
-  if (p.leader !== null && isr.includes(p.leader) && rules.alive(p.leader)) return { isr, elr, leader: p.leader };
-  const inSync = p.replicas.filter((id) => isr.includes(id) && rules.alive(id));
+  const alive = (id: NodeId) => rules.alive(id) && conditionOf(p, id) !== "offline";
+  if (p.leader !== null && isr.includes(p.leader) && alive(p.leader))
+    return settled(p, { isr, elr, leader: p.leader }, rules);
+  const checked = p.replicas.filter((id) => alive(id) && !isUnchecked(p, id));
+  const inSync = checked.filter((id) => isr.includes(id));
   const fromIsr = inSync.find((id) => conditionOf(p, id) !== "slow") ?? inSync[0];
-  const inElr = p.replicas.filter((id) => elr.includes(id) && rules.alive(id));
-  const fromElr = inElr.find((id) => !isUnchecked(p, id)) ?? inElr[0];
-  const candidate = fromIsr ?? fromElr;
-  if (candidate !== undefined && mustCompare({ ...p, isr, elr }, candidate, rules)) return { isr, elr, leader: null };
-  if (fromIsr !== undefined) return { isr, elr, leader: fromIsr };
-  if (fromElr !== undefined) {
-    // The last ISR member also has all committed records, so it stays eligible while it is down.
-    const eligible = p.replicas.filter((id) => id !== fromElr && (elr.includes(id) || isr.includes(id)));
-    return { isr: [fromElr], elr: rules.minIsr <= 1 ? [] : eligible, leader: fromElr };
-  }
-  if (rules.unclean) {
-    // A replica that is still being added has the fewest records.
-    const any = p.replicas.find((id) => rules.alive(id) && !p.adding.includes(id)) ?? p.replicas.find(rules.alive);
-    if (any !== undefined) return { isr: [any], elr: [], leader: any, recovering: true, unclean: true };
-  }
-  return { isr, elr, leader: null };
+  if (fromIsr !== undefined) return settled(p, { isr, elr, leader: fromIsr }, rules);
+  const fromLists =
+    checked.find((id) => elr.includes(id)) ?? (rules.unclean ? [...isr, ...elr].find(alive) : undefined);
+  if (fromLists !== undefined) return electedAlone({ ...p, isr, elr }, fromLists, { ...rules, unclean: false });
+  // A replica that is still being added has the fewest records.
+  const any = p.replicas.find((id) => alive(id) && !p.adding.includes(id)) ?? p.replicas.find(alive);
+  if (rules.unclean && any !== undefined) return electedAlone(p, any, rules);
+  return settled(p, { isr, elr, leader: null }, rules);
 }
 
-function mustCompare(p: PartitionImage, id: NodeId, { image, unclean, checked }: LeaderRules): boolean {
-  return !unclean && checked?.includes(id) !== true && needsComparison(image, p, id);
+/** Makes the leader the only member of the ISR. After a clean election, the other members stay eligible. */
+export function electedAlone(p: PartitionImage, leader: NodeId, rules: Omit<LeaderRules, "alive">): NextPartition {
+  if (rules.unclean) return { isr: [leader], elr: [], damaged: [], leader, recovering: true, unclean: true };
+  return settled(p, { isr: [leader], elr: listed(p, [leader]), leader }, rules);
 }
 
 /**
- * Removes a replica from the ISR, unless it is the last member. If the ISR falls below `minIsr`, the replica moves to
- * the ELR (KIP-966).
+ * Ends the eligibility of the replicas outside the ISR, once a working leader can commit without them. Otherwise, after
+ * a power loss, the survivors would leave the ISR one by one as they register, and only a broker that never returns
+ * might remain. A leader that has not been heard commits nothing until it has accepted the ISR with a proposal.
  */
-export function withoutMember(
-  p: PartitionImage,
-  id: NodeId,
-  minIsr: number,
-): { readonly isr: readonly NodeId[]; readonly elr: readonly NodeId[] } {
-  const isr = p.isr.filter((one) => one !== id);
-  if (isr.length === 0) return { isr: p.isr, elr: p.elr };
-  return { isr, elr: eligibleBeside(p, isr, minIsr) };
+function settled(p: PartitionImage, next: NextPartition, { minIsr, mustAccept }: PartitionRules): NextPartition {
+  const { isr, elr, leader } = next;
+  if (isr.length < minIsr) return next;
+  if (leader !== null) return mustAccept(leader) ? next : { ...next, elr: [], damaged: [] };
+  // After a rollback, 0.6.0 would elect from a sufficient ISR and keep the ELR, although that leader commits.
+  return elr.length === 0 ? next : { isr: [], elr: listed({ ...p, isr, elr }, []), leader };
 }
 
-/** Returns the ELR for a new ISR: the replicas that left the ISR while it was below `minIsr`. */
-export function eligibleBeside(p: PartitionImage, isr: readonly NodeId[], minIsr: number): readonly NodeId[] {
-  if (isr.length >= minIsr) return [];
+/** The members of the ISR and the ELR that are not in `isr`. */
+export function listed(p: PartitionImage, isr: readonly NodeId[]): readonly NodeId[] {
   return p.replicas.filter((id) => !isr.includes(id) && (p.isr.includes(id) || p.elr.includes(id)));
+}
+
+/** Moves a replica from the ISR to the ELR (KIP-966), unless it is the last member. `elected` may then empty the ELR. */
+export function withoutMember(p: PartitionImage, id: NodeId): Pick<PartitionImage, "isr" | "elr"> {
+  const isr = p.isr.filter((one) => one !== id);
+  return isr.length === 0 ? { isr: p.isr, elr: p.elr } : { isr, elr: listed(p, isr) };
 }
 
 /** The position at which a scan of all partitions resumes. Scans are ordered by topic name and partition index. */
@@ -220,9 +215,16 @@ export function changeEach(
   return changeBlock(image, { limit: Infinity, ...which, from: START }, context, decide, 0).records;
 }
 
+export interface PartitionRules {
+  readonly minIsr: number;
+  /** Whether this broker, as the leader, must accept a smaller ISR before the removed replicas become ineligible. */
+  readonly mustAccept: (leader: NodeId) => boolean;
+}
+
 /** The topic settings that affect leader elections, read once per topic. */
 export interface TopicRules {
   readonly minIsr: (p: Parameters<typeof replicationFactor>[0]) => number;
+  readonly of: (p: Parameters<typeof replicationFactor>[0]) => PartitionRules;
   readonly unclean: boolean;
   /**
    * Equals `unclean`, except while an eligible replica has yet to start after a takeover of Kafka. The takeover forces
@@ -231,12 +233,16 @@ export interface TopicRules {
   readonly electsUnclean: (p: Pick<PartitionImage, "isr" | "elr">) => boolean;
 }
 
-export function topicRules(image: ClusterImage, topic: string, { defaults }: DecideContext): TopicRules {
+export function topicRules(image: ClusterImage, topic: string, { defaults, isHeard }: DecideContext): TopicRules {
   const minIsr = effectiveMinIsr(image, topic, Infinity, defaults);
   const unclean = topicSettingText(image, topic, "unclean.leader.election.enable", defaults) === "true";
-  return {
+  // A leader on 0.6.0 commits without accepting.
+  const mustAccept = (id: NodeId) => image.broker(id)?.features.acceptsIsr === true && isHeard?.(id) === false;
+  const rules: TopicRules = {
+    of: (p) => ({ minIsr: rules.minIsr(p), mustAccept }),
     minIsr: (p) => Math.min(minIsr, replicationFactor(p)),
     unclean,
     electsUnclean: ({ isr, elr }) => unclean && ![...isr, ...elr].some((id) => awaitsFirstStart(image.broker(id))),
   };
+  return rules;
 }

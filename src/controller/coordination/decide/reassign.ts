@@ -13,6 +13,7 @@ import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import { REPLICAS_MAX, type ReassignedRow } from "../../metadata/packed-partition-table.js";
 import type { MetadataRecord } from "../../metadata/records.js";
+import { hasNoIntactReplica, isUnchecked, marksAfter } from "../../metadata/replica-standing.js";
 import { checkReplicas, AdminItemError } from "./placement.js";
 import {
   isAlive,
@@ -23,7 +24,6 @@ import {
   type Decision,
 } from "./context.js";
 import { elected, same, topicRules, type TopicRules } from "./partition-change.js";
-import { needsComparison, uncheckedAfter } from "./unchecked-replicas.js";
 
 type Members = Pick<PartitionImage, "replicas" | "adding" | "removing">;
 
@@ -104,7 +104,7 @@ function begun(
   const next = withMembers(image, p, members, rules);
   const begins = { ...p, ...next, leaderEpoch: p.leaderEpoch, partitionEpoch: p.partitionEpoch };
   // No later change of the ISR would finish this reassignment if the removed replicas are permanently lost.
-  if (removing.length > 0 && target.every((id) => p.isr.includes(id)) && awaitsComparison(image, begins, target))
+  if (removing.length > 0 && target.every((id) => p.isr.includes(id)) && awaitsComparison(begins, target))
     throw new AdminItemError(
       "INVALID_REPLICA_ASSIGNMENT",
       "the election waits to compare a crashed replica with those that would be removed: start their brokers, or unregister them if they are permanently lost, and try again",
@@ -126,14 +126,14 @@ export function finished(image: ClusterImage, p: PartitionImage, rules: TopicRul
   const members: Members = { replicas: without(p.replicas, p.removing), adding: [], removing: [] };
   const minInSync = Math.max(rules.minIsr(members), Math.min(2, members.replicas.length));
   if (members.replicas.filter((id) => p.isr.includes(id)).length < minInSync) return null;
-  if (awaitsComparison(image, p, members.replicas)) return null;
+  if (awaitsComparison(p, members.replicas)) return null;
   const next = withMembers(image, p, members, rules);
   return next.leader === null ? null : next;
 }
 
 /** The comparison may find committed records that only a replica outside `target` has. */
-function awaitsComparison(image: ClusterImage, p: PartitionImage, target: readonly NodeId[]): boolean {
-  return p.leader === null && target.some((id) => needsComparison(image, p, id));
+function awaitsComparison(p: PartitionImage, target: readonly NodeId[]): boolean {
+  return p.leader === null && target.some((id) => isUnchecked(p, id));
 }
 
 /**
@@ -159,28 +159,28 @@ export function finishedRecords(image: ClusterImage, context: DecideContext): re
 
 function withMembers(image: ClusterImage, p: PartitionImage, members: Members, rules: TopicRules): ReassignedRow {
   const { replicas } = members;
-  const minIsr = rules.minIsr(members);
   const isr = replicas.filter((id) => p.isr.includes(id));
-  const elr = isr.length >= minIsr ? [] : replicas.filter((id) => p.elr.includes(id));
+  const elr = replicas.filter((id) => p.elr.includes(id));
   // A stopping broker keeps leading the partitions that no other replica can lead.
   const alive = (id: NodeId) => (id === p.leader ? image.broker(id)?.fenced === false : isAlive(image, id));
   // A replica's disk condition is encoded in `directories` at its index, so the election needs both lists reordered.
   const directories = replicas.map(
     (id) => p.directories[p.replicas.indexOf(id)] ?? image.broker(id)?.directories[0] ?? NO_UUID,
   );
-  const next = elected({ ...p, replicas, directories }, isr, elr, { image, alive, minIsr, unclean: false });
+  const next = elected({ ...p, replicas, directories }, isr, elr, { ...rules.of(members), alive, unclean: false });
+  const lastKnownElr = hasNoIntactReplica(next) ? replicas.filter((id) => p.lastKnownElr.includes(id)) : [];
   return {
     index: p.index,
     ...members,
     directories,
     isr: next.isr,
     elr: next.elr,
-    lastKnownElr: next.isr.length + next.elr.length === 0 ? replicas.filter((id) => p.lastKnownElr.includes(id)) : [],
+    lastKnownElr,
     leader: next.leader,
     leaderEpoch: epoch(p.leaderEpoch + 1),
     partitionEpoch: p.partitionEpoch + 1,
     recovering: p.recovering,
-    ...uncheckedAfter({ ...p, replicas }, next),
+    ...marksAfter(p, { ...next, replicas, lastKnownElr }, next),
   };
 }
 

@@ -105,10 +105,10 @@ function reported(
   const directories = isWithheld === true ? withWithheld(row, from) : withCondition(row, from, stored, own);
   const minIsr = rules.minIsr(before);
   let p = { ...before, directories };
-  for (const id of before.isr) if (mustLeave(image, p, id, () => minIsr)) p = { ...p, ...withoutMember(p, id, minIsr) };
+  for (const id of before.isr) if (mustLeave(image, p, id, () => minIsr)) p = { ...p, ...withoutMember(p, id) };
   // A stopping leader keeps the partition if no other replica can lead.
   const alive = (id: NodeId) =>
     isAlive(image, id) || (id === p.leader && !p.isr.some((other) => isAlive(image, other)));
-  const next = elected(p, p.isr, p.elr, { image, alive, minIsr, unclean: rules.electsUnclean(p) });
+  const next = elected(p, p.isr, p.elr, { ...rules.of(p), alive, unclean: rules.electsUnclean(p) });
   return changed(before, directories === before.directories ? next : { ...next, directories });
 }

@@ -1,53 +1,36 @@
 /**
  * Collects the log end offsets of leaderless partitions that have an unchecked replica, and commits their elections in
- * blocks (decide/compare-logs.ts). Nothing here is stored: brokers repeat their reports to a new controller, which
- * begins each wait again.
+ * blocks (decide/compare-logs.ts). Nothing here is stored: brokers repeat their reports to a new controller.
  */
 import type { Epoch, NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
-import { groupBy } from "../../../platform/base/group-by.js";
+import type { ElectionWait } from "../../../platform/base/election-wait.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import type { PartitionImage } from "../../metadata/image-interfaces.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
+import { hasNoIntactReplica } from "../../metadata/replica-standing.js";
 import type { LeaderlessEnd, LeaderlessQuestion, TopicIdPartition } from "../broker-facing-interface.js";
-import { compareLogs, comparisonWaitMs, type Question } from "../decide/compare-logs.js";
-import type { ReportedEnd } from "../decide/elections.js";
+import { compareLogs, type Comparison, type ReportedEnd } from "../decide/compare-logs.js";
 import { topicRules, type TopicRules } from "../decide/partition-change.js";
-import { formerlyEligible } from "../decide/unchecked-replicas.js";
 import type { WalkParts } from "./batched-partition-updates.js";
 
-/** How often waits are checked for timeouts, and for metadata changes that end them. */
+/** How often the waits are checked for metadata changes that end them, and unanswered questions are repeated. */
 const CHECK_MS = 250;
-/** How often a question is repeated. A replica that cannot save its log start offset answers in vain. */
-const ASK_MS = 500;
 
 interface Wait extends TopicIdPartition {
-  readonly key: string;
   readonly leaderEpoch: Epoch;
   readonly reports: Map<NodeId, ReportedEnd>;
-  /** When a replica became available to lead; null while none is. */
-  sinceMs: number | null;
-  /** Since when only running replicas are awaited, and none has reported for the first time. */
-  pendingSinceMs?: number | undefined;
-  askedMs?: number;
+  askedMs: number;
 }
 
-interface Election {
-  readonly topicId: Uuid;
-  readonly topic: string;
-  readonly before: PartitionImage;
-  readonly row: PartitionChange;
-  readonly isTimedOut: boolean;
-  readonly waitedMs: number;
-  readonly missing?: readonly NodeId[];
-}
+const keyOf = (topicId: Uuid, partition: number, leaderEpoch: Epoch) => `${topicId}/${partition}/${leaderEpoch}`;
 
 export class LogComparisons {
   /** By partition and leader epoch. Each check removes those that have ended. */
   readonly #waits = new Map<string, Wait>();
   readonly #due = new Set<Wait>();
-  /** Until the image changes or this time passes, no wait can end without a report. */
-  #quiet: { readonly image: ClusterImage | null; untilMs: number } = { image: null, untilMs: 0 };
+  /** While this image is the newest, no wait can end without a report. */
+  #checked: ClusterImage | null = null;
   #timer: Timer | null = null;
   #isRunning = false;
 
@@ -69,23 +52,13 @@ export class LogComparisons {
   }
 
   note(from: { readonly id: NodeId; readonly epoch: bigint }, ends: readonly LeaderlessEnd[]): void {
-    for (const { topicId, partition, leaderEpoch, ...log } of ends) {
+    for (const { topicId, partition, ...log } of ends) {
+      const { leaderEpoch } = log;
       // A broker reports again after each change of the partition, including one that adds a mark.
-      const p = awaiting(this.parts.log.newest, { topicId, partition, leaderEpoch });
-      if (p?.replicas.includes(from.id) !== true) continue;
-      const key = `${topicId}/${partition}/${leaderEpoch}`;
-      const wait: Wait = this.#waits.get(key) ?? {
-        key,
-        topicId,
-        partition,
-        leaderEpoch,
-        reports: new Map(),
-        sinceMs: null,
-      };
-      // A first report can raise a question, which needs its own time for an answer.
-      if (wait.reports.get(from.id)?.brokerEpoch !== from.epoch) wait.pendingSinceMs = undefined;
-      wait.reports.set(from.id, { brokerEpoch: from.epoch, leaderEpoch, ...log });
-      this.#waits.set(key, wait);
+      if (awaiting(this.parts.log.newest, { topicId, partition, leaderEpoch }) === null) continue;
+      const fresh = { topicId, partition, leaderEpoch, reports: new Map(), askedMs: -Infinity };
+      const wait = this.#waits.getOrInsert(keyOf(topicId, partition, leaderEpoch), fresh);
+      wait.reports.set(from.id, { ...log, brokerEpoch: from.epoch });
       this.#due.add(wait);
     }
     this.#start();
@@ -93,9 +66,28 @@ export class LogComparisons {
 
   /** Checks every wait now, for example because a broker was unfenced. */
   reconsider(): void {
-    this.#quiet = { image: this.parts.log.newest, untilMs: Infinity };
+    this.#checked = this.parts.log.newest;
     for (const wait of this.#waits.values()) this.#due.add(wait);
     this.#start();
+  }
+
+  /** Returns what each partition waits for, or null if it has a leader or is getting one. */
+  describe(image: ClusterImage, partitions: readonly TopicIdPartition[]): readonly (ElectionWait | null)[] {
+    const compare = this.#comparer(image);
+    return partitions.map(({ topicId, partition }) => {
+      const p = image.topicById(topicId)?.partition(partition);
+      const comparison = p?.leader === null ? compare(p) : null;
+      return comparison?.is === "waiting" ? comparison.wait : null;
+    });
+  }
+
+  #comparer(image: ClusterImage): (p: PartitionImage) => Comparison {
+    const rules = new Map<Uuid, TopicRules>();
+    const rulesOf = (id: Uuid) => topicRules(image, image.topicById(id)?.name ?? "", this.parts.context);
+    return (p) => {
+      const reports = this.#waits.get(keyOf(p.topicId, p.index, p.leaderEpoch))?.reports ?? new Map();
+      return compareLogs(image, p, reports, rules.getOrInsertComputed(p.topicId, rulesOf));
+    };
   }
 
   #start(): void {
@@ -103,8 +95,8 @@ export class LogComparisons {
     if (this.#waits.size === 0) return;
     this.#timer ??= world.clock.after(CHECK_MS, () => {
       this.#timer = null;
-      if (log.newest !== this.#quiet.image || world.clock.nowMs() >= this.#quiet.untilMs) this.reconsider();
-      else this.#start();
+      if (log.newest === this.#checked) this.#start();
+      else this.reconsider();
     });
     if (this.#isRunning || this.#due.size === 0) return;
     this.#isRunning = true;
@@ -114,76 +106,37 @@ export class LogComparisons {
   async #run(): Promise<void> {
     const { world, log } = this.parts;
     for (let image = log.newest; image !== null && this.#due.size > 0; image = log.newest) {
-      const elections = this.#decideBlock(image);
-      if (elections.length === 0) {
-        await world.clock.yield();
-        continue;
-      }
-      // Runs on the image from which the elections were computed.
-      const outcome = await log.decide(() => ({ records: recordsOf(elections), reply: null }));
-      if (outcome.ok) this.#reportTimeouts(elections.filter(({ isTimedOut }) => isTimedOut));
-      else this.#quiet.untilMs = 0; // the next check retries
+      const records = this.#decideBlock(image);
+      if (records.length === 0) await world.clock.yield();
+      // The callback runs on the image from which the records were computed. After a failure, the next check retries.
+      else if (!(await log.decide(() => ({ records, reply: null }))).ok) this.#checked = null;
     }
     this.#isRunning = false;
   }
 
   /** An elected partition's wait is removed by the next check, so that an election that fails to commit is retried. */
-  #decideBlock(image: ClusterImage): readonly Election[] {
-    const { world, context, blockPartitions } = this.parts;
-    const nowMs = world.clock.nowMs();
-    const elections: Election[] = [];
-    const asked: (Question & LeaderlessQuestion)[] = [];
-    let last: { readonly topic: string; readonly rules: TopicRules } | null = null;
-    let left = blockPartitions;
-    for (const wait of this.#due) {
-      if (left-- === 0) break;
+  #decideBlock(image: ClusterImage): readonly MetadataRecord[] {
+    const nowMs = this.parts.world.clock.nowMs();
+    const compare = this.#comparer(image);
+    const elections = new Map<Uuid, PartitionChange[]>();
+    const questions = new Map<NodeId, LeaderlessQuestion[]>();
+    for (const wait of this.#due.values().take(this.parts.blockPartitions)) {
       this.#due.delete(wait);
-      const { topicId, reports } = wait;
-      const [topic, p] = [image.topicById(topicId)?.name, awaiting(image, wait)];
-      if (topic === undefined || p === null) {
-        this.#waits.delete(wait.key);
-        continue;
+      const { topicId, partition, leaderEpoch } = wait;
+      const p = awaiting(image, wait);
+      const comparison = p === null ? null : compare(p);
+      if (comparison === null) this.#waits.delete(keyOf(topicId, partition, leaderEpoch));
+      else if (comparison.is === "elected") elections.getOrInsert(topicId, []).push(comparison.row);
+      else if (comparison.raise !== undefined) {
+        this.#checked = null;
+        if (nowMs < wait.askedMs + CHECK_MS) continue;
+        wait.askedMs = nowMs;
+        const { id, start } = comparison.raise;
+        questions.getOrInsert(id, []).push({ topicId, partition, leaderEpoch, start });
       }
-      const rules: TopicRules = last?.topic === topic ? last.rules : topicRules(image, topic, context);
-      last = { topic, rules };
-      const sinceMs = wait.sinceMs ?? nowMs;
-      const waitedMs = Math.floor((nowMs - sinceMs) / 1_000) * 1_000; // whole seconds, for the event
-      const pendingSinceMs = wait.pendingSinceMs ?? nowMs;
-      const decision = compareLogs(image, p, {
-        reports,
-        waitedMs,
-        pendingMs: nowMs - pendingSinceMs,
-        minIsr: rules.minIsr(p),
-      });
-      wait.sinceMs = decision.is === "no-candidate" ? null : sinceMs;
-      if (decision.is === "elected") elections.push({ ...decision, topicId, topic, before: p, waitedMs });
-      if (decision.is === "no-candidate") wait.pendingSinceMs = undefined;
-      if (decision.is !== "waiting") continue;
-      const { questions } = decision;
-      wait.pendingSinceMs = questions && pendingSinceMs;
-      this.#quiet.untilMs = Math.min(this.#quiet.untilMs, questions ? nowMs + ASK_MS : sinceMs + comparisonWaitMs(p));
-      if (!questions?.length || nowMs < (wait.askedMs ?? -Infinity) + ASK_MS) continue;
-      wait.askedMs = nowMs;
-      asked.push(...questions.map((one) => ({ ...one, topicId, partition: p.index, leaderEpoch: p.leaderEpoch })));
     }
-    for (const [id, questions] of groupBy(asked, (one) => one.id)) this.ask(id, questions);
-    return elections;
-  }
-
-  #reportTimeouts(elections: readonly Election[]): void {
-    const { events, logger } = this.parts.world;
-    for (const { topic, before, row, missing = [], waitedMs } of elections) {
-      const peers = [...before.isr, ...before.elr, ...formerlyEligible(before)];
-      const awaited = (missing.length > 0 ? missing : peers).filter((id) => id !== row.leader);
-      const facts = { leader: row.leader ?? -1, awaited, waitedMs };
-      events.notePartition({ topic, partition: row.index }, { kind: "elected-unchecked", ...facts });
-    }
-    const [first] = elections;
-    if (first !== undefined)
-      logger.warn(
-        { partitions: elections.length, topic: first.topic, partition: first.row.index, leader: first.row.leader },
-        "elected a replica that had crashed, because no other eligible replica returned in time: if its disk is damaged, its newest records may be lost",
-      );
+    for (const [id, own] of questions) this.ask(id, own);
+    return Array.from(elections, ([topicId, rows]) => ({ kind: "partitions-changed", topicId, rows }));
   }
 }
 
@@ -193,13 +146,6 @@ function awaiting(
   { topicId, partition, leaderEpoch }: Pick<Wait, "topicId" | "partition" | "leaderEpoch">,
 ): PartitionImage | null {
   const p = image?.topicById(topicId)?.partition(partition) ?? null;
-  return p?.leader === null && p.leaderEpoch === leaderEpoch && p.unchecked !== undefined ? p : null;
-}
-
-function recordsOf(elections: readonly Election[]): readonly MetadataRecord[] {
-  return [...groupBy(elections, ({ topicId }) => topicId)].map(([topicId, own]) => ({
-    kind: "partitions-changed",
-    topicId,
-    rows: own.map(({ row }) => row),
-  }));
+  if (p?.leader !== null || p.leaderEpoch !== leaderEpoch) return null;
+  return p.unchecked !== undefined || hasNoIntactReplica(p) ? p : null;
 }

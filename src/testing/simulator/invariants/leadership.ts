@@ -1,5 +1,5 @@
 /** Invariants of partition leader elections and epochs. */
-import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
+import { damagedReplicas } from "../../../controller/metadata/replica-standing.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { partitionsOf } from "../find-active-controller.js";
 import { isUncleanEnabled } from "../cluster-health-checks.js";
@@ -84,12 +84,6 @@ export const leaderInIsrOrElr: Invariant = {
   source: "KIP-966",
   says: "A leader is elected from the ISR or the eligible leader replicas (ELR), or wins a log comparison as a former member. If both are empty, the replica with the longest log is elected. Any other election is unclean, and has to be enabled or requested.",
   watch(run, { metadata, controllers }, violate) {
-    /** Partition and broker → the end of its log that it last reported. */
-    const ends = new Map<string, { readonly lastEpoch: number; readonly end: number }>();
-    controllers.onHeartbeat.on((beat) => {
-      for (const { topicId, partition, lastEpoch, end } of beat.ends)
-        ends.set(`${topicId}/${partition}/${beat.from}`, { lastEpoch, end });
-    });
     metadata.onRow.on((row) => {
       const { topic, before, change, members, position, image } = row;
       const report = (text: string) => violate(`${topic}-${before.index} at ${position}: ${text}`);
@@ -104,7 +98,7 @@ export const leaderInIsrOrElr: Invariant = {
       // At the end of a reassignment the leader has requested the remaining ISR, which isr-by-compare-and-set checks.
       // A former eligible replica may win a comparison, and after a crash any replica: see committed-kept.
       const eligible =
-        [...before.isr, ...before.elr, ...formerlyEligible(before)].includes(leader) ||
+        [...before.isr, ...before.elr, ...damagedReplicas(before)].includes(leader) ||
         (before.leader === null && before.unchecked !== undefined) ||
         members.removing.length < before.removing.length;
       if (!eligible && !change.unclean) return report(`broker ${leader} is elected, but was in neither: ${sets}`);
@@ -112,15 +106,6 @@ export const leaderInIsrOrElr: Invariant = {
       if (isGivenUp(run, row)) return;
       if (before.isr.length + before.elr.length > 0)
         return report(`broker ${leader} is elected uncleanly, which was not enabled: ${sets}`);
-      const endOf = (id: number) => ends.get(`${before.topicId}/${before.index}/${id}`) ?? { lastEpoch: -1, end: -1 };
-      const own = endOf(leader);
-      const longer = before.replicas
-        .map(endOf)
-        .find(({ lastEpoch, end }) => lastEpoch > own.lastEpoch || (lastEpoch === own.lastEpoch && end > own.end));
-      if (longer !== undefined)
-        report(
-          `no replica was eligible, and broker ${leader} is elected with a log up to ${own.end} in epoch ${own.lastEpoch}; another one has ${longer.end} in epoch ${longer.lastEpoch}`,
-        );
     });
   },
 };

@@ -9,7 +9,7 @@
  * The same holds for topics that do not wait for fsync. A replica that has lost its page cache must report that, so
  * such a topic loses records only after its last eligible replica has done so.
  */
-import { formerlyEligible } from "../../../controller/coordination/decide/unchecked-replicas.js";
+import { damagedReplicas } from "../../../controller/metadata/replica-standing.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import { isUncleanEnabled } from "../cluster-health-checks.js";
 import type { Excuse } from "../invariant-exemptions.js";
@@ -87,7 +87,7 @@ export class AllowedLosses {
       run.damaged?.lostNonDurableLists.has(id) === true && injected.hasLostPower(id, facts);
     // The leader may be a former eligible replica that has won the comparison.
     if (!facts.nonDurable || !eligible.some(hasNotReported)) return false;
-    const compared = [...eligible, ...formerlyEligible(before)];
+    const compared = [...eligible, ...damagedReplicas(before)];
     if (!compared.every((id) => injected.mayLackCommitted(id, topic, before))) return false;
     const from = Math.max(...[leader, ...compared].map((id) => this.#firstLacking(facts, [id])));
     if (from >= Math.max(facts.committedEnd, facts.unreadEnd)) return false;

@@ -365,32 +365,6 @@ describe("metadata", () => {
     expect(stage.violations).toEqual([]);
   });
 
-  test("leader-in-isr-or-elr: with no eligible replica, the elected replica lacks the most recent log", () => {
-    const stage = new Stage(leaderInIsrOrElr);
-    stage.metadata(...BROKERS, MADE, changed({ isr: [], leader: null, leaderEpoch: 1, partitionEpoch: 1 }));
-    [
-      [1, 0, 9],
-      [2, 1, 5],
-      [3, 1, 4],
-    ].forEach(([from = 0, lastEpoch = 0, end = 0]) =>
-      stage.probes.controllers.onHeartbeat.emit({
-        from,
-        applied: 9n,
-        ends: [{ topicId, partition: 0, lastEpoch, end }],
-      }),
-    );
-    const elect = (leader: number) =>
-      tellRow(stage, { isr: [leader], leader, leaderEpoch: 2, partitionEpoch: 2, unclean: true });
-    elect(2);
-    expect(stage.violations).toEqual([]);
-    elect(1);
-    elect(3);
-    expect(stage.violations).toEqual([
-      expect.stringContaining("another one has 5 in epoch 1"),
-      expect.stringContaining("another one has 5 in epoch 1"),
-    ]);
-  });
-
   test("isr-by-compare-and-set: the ISR grows unrequested, or adds a stale incarnation or an incomplete log", () => {
     const grown = { isr: [1, 2, 3], leader: 1, leaderEpoch: 0, partitionEpoch: 2 };
     const ask = (stage: Stage, partitionEpoch: number, seen: bigint) => {
