@@ -34,6 +34,8 @@ const BY_MACHINE = [
   { in: "config-providers.test.ts", name: /a file that this user may not read/, most: 1, when: isRoot, why: "root may read every file" },
   { in: "completion.e2e.test.ts", name: /^zsh completes/, most: 1, when: lacks("zsh"), why: "there is no zsh" },
   { in: "completion.e2e.test.ts", name: /^fish completes/, most: 1, when: lacks("fish"), why: "there is no fish" },
+  { in: "shared-directory-lock.e2e.test.ts", name: /^a second machine/, most: 1, when: !isRoot || lacks("bindfs") || !existsSync("/dev/fuse"), why: "it needs root, bindfs and FUSE" },
+  { in: "shared-directory-lock.e2e.test.ts", name: /^root leaves/, most: 1, when: !isRoot, why: "only root may change a file's owner" },
   { in: "host/listening.test.ts", name: /localhost binds both of its addresses/, most: 1, when: lacksIpv6, why: "there is no IPv6" },
   { in: "installed.e2e.test.ts", name: /the repository/, most: 1, when: !existsSync(join(root, ".git")), why: "this folder is no repository" },
   { in: "released-upgrades", name: /this clone does not hold that commit/, most: 9, when: lacksHistory, why: "the clone is shallow" },

@@ -78,7 +78,7 @@ test("a lock outlives a frozen holder, and not one that was killed", () =>
     expect((await start(script, folder)).said).toBe("refused");
     await mine?.release();
     expect((await start(script, folder)).said).toBe("held");
-    expect(fs.readdirSync(folder)).toEqual(["lock"]);
+    expect(fs.readdirSync(folder)).toEqual(["lock", "lock.fcntl"]);
   }));
 
 test("the socket file alone enforces the lock across network namespaces", async () => {

@@ -1,14 +1,16 @@
 /**
  * An exclusive lock without native code. The kernel releases it when the holder dies, even by kill -9, and keeps it
- * while the holder is only frozen. (Node has no flock, and a process id in a file means nothing in another container.)
+ * while the holder is only frozen. (A process id in a file means nothing in another container.)
  *
  *   1. a listening Unix socket in Linux's abstract namespace, named after the lock file's device and directory inode:
  *      bind is atomic, so exactly one process of a network namespace succeeds;
- *   2. a listening Unix socket at the lock's path. A connection to it succeeds while the holder lives, from any
- *      container on the host that mounts the directory (a force-deleted pod may overlap with its successor).
+ *   2. an fcntl lock on the file with the suffix `.fcntl`, which also excludes other machines on a network file system;
+ *   3. a listening Unix socket at the lock's path. A connection to it succeeds while the holder lives, from any
+ *      container on the host that mounts the directory. Version 0.6.0 checks only steps 1 and 3. To another machine the
+ *      socket looks dead, so step 2 must come first.
  *
- * On file systems without sockets, or without space for one, only step 1 is used. On macOS and Windows an opened file
- * is the lock; other systems use only step 2.
+ * Step 3 is skipped on file systems without sockets, or without space for one, and step 1 on systems other than Linux.
+ * On macOS and Windows an opened file is the lock, which NFS and SMB pass on to the server.
  */
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
@@ -16,11 +18,9 @@ import * as net from "node:net";
 import * as path from "node:path";
 import { errorCode } from "../../base/cross-realm-type-checks.js";
 import { abstractAddress } from "../network/unix-socket-json-rpc.js";
+import { type HeldLock, lockWithFcntl, NOTHING_HELD } from "./fcntl-lock.js";
 
-export interface HeldLock {
-  /** Synchronous, because the lock must be free right after a halt. */
-  release(): void;
-}
+export type { HeldLock };
 
 const TRIES = 5; // an attempt fails if another process takes or releases the lock concurrently
 const NO_SOCKETS_HERE = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL", "EROFS", "EACCES"]);
@@ -30,32 +30,31 @@ const NO_SPACE = new Set(["ENOSPC", "EDQUOT"]);
 export async function lockFile(file: string): Promise<HeldLock | null> {
   const exclusive = exclusiveFlags(process.platform);
   if (exclusive !== null) return lockByOpening(file, exclusive);
+  const isLinux = process.platform === "linux";
   const directory = fs.openSync(path.dirname(file), "r");
+  // A socket path is limited to 107 characters. A path through the directory's descriptor is always short enough.
+  const short = isLinux ? `/proc/self/fd/${directory}/${path.basename(file)}` : file;
+  const steps = [
+    () => (isLinux ? lockByName(directory, path.basename(file)) : NOTHING_HELD),
+    () => lockWithFcntl(`${file}.fcntl`),
+    () =>
+      lockByPath(file, short).catch(async (error: unknown) => {
+        if (NO_SOCKETS_HERE.has(errorCode(error))) return NOTHING_HELD;
+        if (NO_SPACE.has(errorCode(error))) return (await isListening(short)) ? null : NOTHING_HELD;
+        throw error;
+      }),
+  ];
+  const locks: HeldLock[] = [];
+  const release = () => locks.toReversed().forEach((lock) => lock.release());
   try {
-    if (process.platform !== "linux") return await lockByPath(file, file);
-    const { dev, ino } = fs.fstatSync(directory);
-    const first = await lockByName(`kontiki-lock:${dev}:${ino}:${path.basename(file)}`);
-    if (first === null) return null;
-    // A socket path is limited to 107 characters. A path through the directory's descriptor is always short enough.
-    const short = `/proc/self/fd/${directory}/${path.basename(file)}`;
-    const second = await lockByPath(file, short).catch(async (error: unknown) => {
-      if (NO_SOCKETS_HERE.has(errorCode(error))) return "unsupported" as const;
-      if (NO_SPACE.has(errorCode(error))) return (await isListening(short)) ? null : ("unsupported" as const);
-      first.release();
-      throw error;
-    });
-    if (second === "unsupported") return first;
-    if (second === null) {
-      first.release();
-      return null;
+    for (const step of steps) {
+      const lock = await step();
+      if (lock === null) return null;
+      locks.push(lock);
     }
-    return {
-      release() {
-        second.release();
-        first.release();
-      },
-    };
+    return { release };
   } finally {
+    if (locks.length < steps.length) release();
     fs.closeSync(directory);
   }
 }
@@ -100,15 +99,10 @@ async function lockByPath(file: string, short: string): Promise<HeldLock | null>
   return null;
 }
 
-/** Releases up to 0.4.0 bind the unpadded name, which is a separate address on Node 24. */
-async function lockByName(name: string): Promise<HeldLock | null> {
-  const probe = await listen(`\0${name}`);
-  if (probe === null) return null;
-  probe.close();
-  const padded = await listen(abstractAddress(name));
-  if (padded === null) return null;
-  const unpadded = await listen(`\0${name}`).catch(() => null); // on Node 20, `padded` already has this address
-  return { release: () => [padded, unpadded].forEach((server) => server?.close()) };
+async function lockByName(directory: number, name: string): Promise<HeldLock | null> {
+  const { dev, ino } = fs.fstatSync(directory);
+  const server = await listen(abstractAddress(`kontiki-lock:${dev}:${ino}:${name}`));
+  return server && { release: () => server.close() };
 }
 
 /** Removes a dead holder's socket. It is renamed first, so that no other socket is removed. */
