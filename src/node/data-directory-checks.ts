@@ -11,9 +11,9 @@ import { pathBeside } from "../platform/host/process/args-env-stdio.js";
 import { UnusableLogDirectory, ownershipProblem } from "../broker/log/directory/directory-owner.js";
 import { parsePartitionDirName } from "../broker/log/files/file-names.js";
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
-import type { BrokerConfig, NodeConfig } from "./config.js";
+import type { BrokerConfig } from "./config.js";
 import { IGNORE_KAFKA, findExistingKafkaData } from "./detect-kafka-data.js";
-import { checkBootstrap, dataDirectoriesOf } from "./find-earlier-data.js";
+import { checkBootstrap, dataDirectoriesOf, isAlone } from "./find-earlier-data.js";
 import { readDirectoryView, readDirectoryViewOrEmpty } from "./read-directory-view.js";
 import type { ProcessConfig } from "./process-config.js";
 import { SettingsError } from "./settings.js";
@@ -104,10 +104,6 @@ function obstacleMessage(obstacle: WriteObstacle, directory: string): string {
       return `EACCES: the node runs as user ${user} and cannot write to ${path}, which belongs to ${owner}. As root, run "mkdir -p ${target} && chown -R ${user} ${target}". For a container, do that to the mounted directory on the host, or use a named volume`;
     }
   }
-}
-
-function isAlone({ nodeId, roles, voters, mayBootstrap }: NodeConfig): boolean {
-  return roles.controller && mayBootstrap && voters.length === 1 && voters[0]?.id === nodeId;
 }
 
 /**

@@ -44,6 +44,7 @@ function quorumOf({ index, ports, controllerPorts }: DevNode): Some {
   return [
     ["process.roles", "broker,controller"],
     ["controller.quorum.voters", controllerPorts.map((port, i) => `${i + 1}@${HOST}:${port}`).join(",")],
+    ["kontiki.quorum.found", "true"], // deleting the data directory resets a development cluster
     ["controller.listener.names", "CONTROLLER"],
     ["listeners", `PLAINTEXT://${BOTH}:${ports[index] ?? 0},CONTROLLER://${HOST}:${controllerPorts[index] ?? 0}`],
     ["listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"],

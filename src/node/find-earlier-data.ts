@@ -8,6 +8,7 @@ import { PARTITION_METADATA, parsePartitionDirName, parseSegmentName } from "../
 import { LOST_METADATA_ADVICE } from "../controller/raft/bootstrap-decision.js";
 import type { EarlierData } from "../platform/base/earlier-data.js";
 import { listDirectory } from "../platform/host/disk/temporary-directories.js";
+import type { NodeConfig } from "./config.js";
 import { readDirectoryViewOrEmpty } from "./read-directory-view.js";
 import type { ProcessConfig } from "./process-config.js";
 
@@ -54,7 +55,12 @@ export function checkBootstrap(voters: readonly DataDirectories[]): void {
     if (found !== null) throw new UnusableLogDirectory(`${found.evidence}. ${LOST_METADATA_ADVICE}`);
 }
 
-function hasMetadata({ quorum }: DataDirectories): boolean {
+/** Whether this node would bootstrap a cluster without asking any other node. */
+export function isAlone({ nodeId, roles, voters, mayBootstrap }: NodeConfig): boolean {
+  return roles.controller && mayBootstrap && voters.length === 1 && voters[0]?.id === nodeId;
+}
+
+export function hasMetadata({ quorum }: DataDirectories): boolean {
   return quorum !== null && ownerOf(readDirectoryViewOrEmpty(quorum)).clusterId !== null;
 }
 

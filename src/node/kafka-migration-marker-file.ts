@@ -14,6 +14,7 @@ import { listDirectory } from "../platform/host/disk/temporary-directories.js";
 import { absolutePath, readTextFile } from "../platform/host/process/args-env-stdio.js";
 import type { BrokerListName } from "../controller/metadata/broker-settings.js";
 import { resolveValues } from "./config-providers.js";
+import { requireLogDirectory } from "./required-log-directory.js";
 import { Settings, SettingsError } from "./settings.js";
 
 export const TAKEOVER_FILE = "takeover.json";
@@ -154,6 +155,7 @@ export function redirect(
   environment: Environment,
   directories: readonly Pick<TakenDirectory, "from" | "into">[],
 ): void {
+  requireLogDirectory(values);
   const { data, metadata, cordoned } = directoriesIn(values, environment);
   const ours = (path: string) =>
     directories.find(({ from, into }) => into === ourDirectoryIn(from) && from === absolutePath(path))?.into ?? path;

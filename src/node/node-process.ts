@@ -38,6 +38,7 @@ import { CatchUpReadiness } from "./catch-up-readiness.js";
 import type { ConsoleConfig } from "./console/config.js";
 import { serveRoutes, type NodeView } from "./serve-routes.js";
 import { keptKafkaFiles } from "./detect-kafka-data.js";
+import { recordDirectory } from "./emptied-directory.js";
 import { logMemoryLimit } from "./memory-limit.js";
 import { nodeReports, processMeter } from "./describe-metrics-collector.js";
 import type { ProcessConfig } from "./process-config.js";
@@ -220,6 +221,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     running.shutdown = shutdownOf(broker, thread);
     running.started = true;
     broker?.onReady(() => {
+      recordDirectory(config, lines);
       lines.info(
         {
           event: "node-ready",

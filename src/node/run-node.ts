@@ -9,9 +9,11 @@ import type { LogLevel } from "../platform/host/logging/logger.js";
 import { isLoopback } from "./parse-addresses.js";
 import { consoleConfig } from "./console/config.js";
 import { checkDirectories, checkVolumes, checkWritable, countLogs, fewFiles } from "./data-directory-checks.js";
+import { checkNotEmptied } from "./emptied-directory.js";
 import { findEarlierData, dataDirectoriesOf } from "./find-earlier-data.js";
 import type { Roles } from "./node-process.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
+import { requireLogDirectory } from "./required-log-directory.js";
 import { hasRegistry } from "./schemas/registry-enabled-check.js";
 import type { Settings } from "./settings.js";
 
@@ -27,8 +29,10 @@ export async function runNode(
   const registry = hasRegistry(config)
     ? (await import("./schemas/registry-listener-config.js")).registryConfig(config)
     : null;
+  requireLogDirectory(new Map(settings.given()));
   checkDirectories(config);
   const beside = checkVolumes(config);
+  checkNotEmptied(config);
   checkWritable(config);
   const thread = config.roles.controller
     ? startThread({
