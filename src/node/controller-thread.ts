@@ -20,6 +20,7 @@ import { UntrustedPeerLog } from "./security/untrusted-peer-log.js";
 import { LoneVoter } from "./lone-voter.js";
 import { serveReport } from "./describe-metrics-collector.js";
 import { Settings } from "./settings.js";
+import { missingVote } from "./vote-readiness.js";
 import { whereClientsConnect, WrongPortWarnings } from "./wrong-port-warnings.js";
 
 export interface ControllerThreadData {
@@ -86,6 +87,7 @@ async function run(side: ThreadSide): Promise<void> {
     const { leader, awaits, behindMs = Infinity, electorate } = role.quorum.status();
     return { leader, awaits, behindMs, waitsInVain: electorate !== undefined && (await lone.check(electorate)) };
   });
+  side.handle("missing-vote", () => missingVote(role.quorum.status()));
   side.handle("leave", (timeouts) => role.shutdown.leave(timeouts as ShutdownTimeouts));
   side.handle("stay", () => role.shutdown.stay());
   side.handle("standing", () => role.shutdown.standing);

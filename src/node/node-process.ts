@@ -34,7 +34,7 @@ import type { Logger } from "../platform/world/logger.js";
 import { authenticatesClients, unauthenticatedListeners } from "../protocol/security/unauthenticated-listeners.js";
 import type { BrokerTextName } from "../controller/metadata/broker-settings.js";
 import type { BrokerRole } from "./broker-role.js";
-import { CatchUpReadiness } from "./catch-up-readiness.js";
+import { CatchUpReadiness, fetchedOffsets } from "./catch-up-readiness.js";
 import type { ConsoleConfig } from "./console/config.js";
 import { serveRoutes, type NodeView } from "./serve-routes.js";
 import { keptKafkaFiles } from "./detect-kafka-data.js";
@@ -48,6 +48,7 @@ import { watchBrokerCertificates } from "./security/collect-certificate-status.j
 import { UntrustedPeerLog } from "./security/untrusted-peer-log.js";
 import { StopRequests, shutdownOf } from "./stop-requests.js";
 import { findTakenOver } from "./kafka-migration-marker-file.js";
+import { VoteReadiness } from "./vote-readiness.js";
 import { NO_BROKER, whereClientsConnect, WrongPortWarnings } from "./wrong-port-warnings.js";
 
 const CLOSE_MAX_MS = 20_000;
@@ -94,6 +95,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     started: false,
     recovery: null,
     catchingUp: null,
+    voting: null,
     shutdown: null,
   };
   const waitMs = config.settings.number("kontiki.stop.wait.ms");
@@ -209,14 +211,19 @@ export async function joinRoles(roles: Roles): Promise<void> {
       const givenUp = (missing: string) =>
         lines.warn(
           { detail: missing },
-          "reporting ready before all replicas are in sync: kontiki.ready.catch.up.max.ms has passed",
+          "reporting ready before all replicas are in sync: no progress for kontiki.ready.catch.up.max.ms",
         );
       running.catchingUp = new CatchUpReadiness(
         config.nodeId,
         broker.coordination,
         config.settings.number("kontiki.ready.catch.up.max.ms"),
         givenUp,
+        () => fetchedOffsets(broker.services.replicas.held),
       );
+    }
+    if (thread !== null) {
+      const ask = () => thread.ask("missing-vote") as Promise<string | null>;
+      running.voting = new VoteReadiness(config.nodeId, ask, broker?.coordination.quorum ?? null);
     }
     running.shutdown = shutdownOf(broker, thread);
     running.started = true;

@@ -15,12 +15,11 @@ import type { BrokerRole, Recovery } from "./broker-role.js";
 import type { ControllerStatus } from "./controller-thread.js";
 import { processMeter } from "./describe-metrics-collector.js";
 import { mayStopText, type StopRequest, type StopRequests, type NodeShutdown } from "./stop-requests.js";
+import { BEHIND, BEHIND_MAX_MS } from "./vote-readiness.js";
 
 /** The maximum number of concurrent scrapes, each of which holds a copy of all metric values. Other scrapes wait. */
 const SCRAPERS_MAX = 3;
 const WAIT_MAX_MS = 24 * 3_600_000;
-/** The default of controller.quorum.fetch.timeout.ms in Kafka. */
-const BEHIND_MAX_MS = 2_000;
 
 type Serving = Pick<BrokerRole, "isReady" | "awaits">;
 
@@ -34,6 +33,8 @@ export interface NodeView {
   readonly recovery: (() => Recovery) | null;
   /** Whether an unfenced broker has caught up. */
   readonly catchingUp: { awaits(nowMs: number): string | null } | null;
+  /** Whether the controller has its vote. Null on a broker-only node. */
+  readonly voting: { awaits(): Promise<string | null> } | null;
   /** The node's controlled shutdown. Null until the node has started. */
   readonly shutdown: NodeShutdown | null;
 }
@@ -110,13 +111,16 @@ interface Readiness {
   readonly inVain: boolean;
 }
 
-async function readinessOf({ broker, thread, catchingUp, shutdown }: NodeView): Promise<Readiness> {
+async function readinessOf({ broker, thread, catchingUp, voting, shutdown }: NodeView): Promise<Readiness> {
   if (broker === null && shutdown !== null && ["moves", "safe"].includes((await shutdown.standing()).phase))
     // Only controllers need this check. A stopping broker is already unready, because it has lost its lease.
     return { missing: "this controller is stopping", inVain: false };
-  if (broker?.isReady() === true) return { missing: catchingUp?.awaits(uptimeMs()) ?? null, inVain: false };
-  const quorum = thread === null ? null : ((await thread.ask("status")) as ControllerStatus);
-  return { missing: whatIsMissing(broker, quorum), inVain: quorum?.waitsInVain === true };
+  if (broker?.isReady() !== true) {
+    const quorum = thread === null ? null : ((await thread.ask("status")) as ControllerStatus);
+    const missing = whatIsMissing(broker, quorum);
+    if (missing !== null) return { missing, inVain: quorum?.waitsInVain === true };
+  }
+  return { missing: catchingUp?.awaits(uptimeMs()) ?? (await voting?.awaits()) ?? null, inVain: false };
 }
 
 export function recoveryText(recovery: Recovery | null): string {
@@ -132,7 +136,7 @@ export function recoveryText(recovery: Recovery | null): string {
 export function whatIsMissing(broker: Serving | null, quorum: ControllerStatus | null): string | null {
   if (broker === null) {
     if (quorum !== null && quorum.leader === null) return quorum.awaits ?? "the metadata quorum has no leader";
-    return (quorum?.behindMs ?? 0) < BEHIND_MAX_MS ? null : "this controller is behind the metadata quorum";
+    return (quorum?.behindMs ?? 0) < BEHIND_MAX_MS ? null : BEHIND;
   }
   if (broker.isReady()) return null;
   return quorum?.awaits ?? broker.awaits() ?? "this broker has not been unfenced by the active controller yet";

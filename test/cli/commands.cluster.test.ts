@@ -189,7 +189,7 @@ test("a voter that has stopped replicating is reported, but a briefly lagging vo
     late(
       member(1, "leader", { caughtUpMsAgo: null }),
       member(2, "voter", { lag: 3, caughtUpMsAgo: 10_000 }),
-      member(3, "voter", { caughtUpMsAgo: null }),
+      member(3, "voter", { caughtUpMsAgo: null, silentMs: null }),
       member(4, "learner", { lag: 9, caughtUpMsAgo: null }),
     ),
   ).toEqual([]);
@@ -198,6 +198,10 @@ test("a voter that has stopped replicating is reported, but a briefly lagging vo
   ).toEqual([
     "voter 2 has not caught up with the quorum leader for 34 seconds",
     "voter 3 is not replicating the metadata log",
+  ]);
+  expect(late(member(2, "voter", { caughtUpMsAgo: null }))).toEqual(["voter 2 is not replicating the metadata log"]);
+  expect(late(member(2, "voter"), member(2, "learner", { state: "returns" }))).toEqual([
+    "node 2 has a new disk, and does not vote yet",
   ]);
 });
 

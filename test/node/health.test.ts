@@ -23,6 +23,7 @@ async function serve(node: Partial<NodeView>): Promise<(path: string) => Promise
     started: false,
     recovery: null,
     catchingUp: null,
+    voting: null,
     shutdown: null,
     ...node,
   };
@@ -122,7 +123,7 @@ describe("catching up", () => {
     return model;
   }
 
-  function comer(model: Model, maxMs = 1_000) {
+  function comer(model: Model, maxMs = 1_000, fetched = () => 0) {
     const told: string[] = [];
     const broker = {
       get image() {
@@ -132,7 +133,7 @@ describe("catching up", () => {
         return model.image.broker(ME)?.epoch ?? null;
       },
     };
-    return { told, catching: new CatchUpReadiness(ME, broker, maxMs, (missing) => told.push(missing)) };
+    return { told, catching: new CatchUpReadiness(ME, broker, maxMs, (missing) => told.push(missing), fetched) };
   }
 
   test("a broker without replicas is caught up immediately", () =>
@@ -168,6 +169,20 @@ describe("catching up", () => {
     );
     expect(model.image.topic("t")?.partition(0)?.adding).toEqual([1]);
     expect(outOfSyncReplicas(model.image, ME).count).toBe(0);
+  });
+
+  test("a broker that keeps fetching is not ready, however long that takes", () => {
+    const model = cluster([[2, 1]]);
+    model.fence(1);
+    model.up(1);
+    let fetched = 0;
+    const { catching } = comer(model, 1_000, () => fetched);
+    for (let ms = 0; ms <= 10_000; ms += 2_000) {
+      fetched++;
+      expect(catching.awaits(ms)).not.toBeNull();
+    }
+    expect(catching.awaits(10_999)).not.toBeNull();
+    expect(catching.awaits(11_000)).toBeNull();
   });
 
   test("the wait is limited by the setting, and happens once per registration", () => {

@@ -172,10 +172,17 @@ export function describeQuorum(quorum: Quorum | null): ControllerResponse {
     directoryId: peer.directoryId,
     logEnd: BigInt(peer.reportedIndex + 1),
     lastFetchMs: peer.lastContactMs,
-    lastCaughtUpMs: peer.lastCaughtUpMs,
+    // A member whose connection broke may have lost its disk since, so it must not appear to be in sync.
+    lastCaughtUpMs: peer.disconnected === true ? -1 : peer.lastCaughtUpMs,
     host: peer.host,
     port: peer.port,
   });
+  // Between the two changes that replace a voter's disk, the quorum would otherwise look smaller and complete.
+  const replaced = status.learners.flatMap(({ id, replaces, host, port }): readonly QuorumMember[] =>
+    replaces === undefined || status.voters.some((voter) => voter.id === id)
+      ? []
+      : [{ id, directoryId: replaces, logEnd: 0n, lastFetchMs: -1, lastCaughtUpMs: -1, host, port }],
+  );
   return {
     kind: "describe-quorum",
     quorum: {
@@ -183,7 +190,7 @@ export function describeQuorum(quorum: Quorum | null): ControllerResponse {
       leader: status.leader,
       term: status.term,
       highWatermark: BigInt(status.commitIndex + 1),
-      voters: status.voters.map(member),
+      voters: [...status.voters.map(member), ...replaced],
       observers: status.learners.map(member),
     },
   };

@@ -39,6 +39,7 @@ export function describeQuorum(seen: Seen): QuorumStatus {
       ...common,
       role: "founding",
       standing: "none",
+      isMembershipCommitted: false,
       term: 0,
       leader: null,
       commitIndex: 0,
@@ -56,6 +57,7 @@ export function describeQuorum(seen: Seen): QuorumStatus {
     ...common,
     role: raft.role.name === "prospective" ? "candidate" : raft.role.name,
     standing: isVoter(members, raft.key) ? "voter" : isLearner(members, raft.key) ? "learner" : "none",
+    isMembershipCommitted: raft.log.membersIndex <= raft.commit,
     term: raft.term,
     leader: idOf(raft.leader),
     commitIndex: raft.commit,
@@ -71,7 +73,7 @@ export function describeQuorum(seen: Seen): QuorumStatus {
 }
 
 function memberStatus(raft: RaftState, member: Member, { nowMs, wallMs, config, heard, gone }: Seen): MemberStatus {
-  const { id, directoryId, host, port } = member;
+  const { id, directoryId, host, port, replaces } = member;
   const own = memberKey(member) === raft.key;
   const progress = raft.role.name === "leader" ? raft.role.progress.get(memberKey(member)) : undefined;
   const reads = own ? config.reads : heard.get(id)?.reads;
@@ -82,12 +84,14 @@ function memberStatus(raft: RaftState, member: Member, { nowMs, wallMs, config, 
     directoryId,
     host,
     port,
+    ...(replaces === undefined ? {} : { replaces }),
     matchIndex: own ? raft.writing.durable : (progress?.match ?? 0),
     reportedIndex: own ? raft.writing.durable : (progress?.reported ?? 0),
     lastContactMs: wall(progress?.heardMs),
     lastSignMs: wall(progress?.lastContactMs),
     lastCaughtUpMs: wall(progress?.caughtUpMs),
     ...(reads === undefined || reads === 0 ? {} : { reads }),
+    ...(progress?.state === "lost" ? { disconnected: true } : {}),
     ...(gone.has(memberKey(member)) ? { gone: true } : {}),
   };
 }
@@ -107,7 +111,7 @@ function notesOf(
   for (const learner of learners) {
     if (learner.replaces !== undefined)
       notes.push(
-        `node ${learner.id} rejoined with a different disk (${learner.directoryId}, previously ${learner.replaces}): it is a non-voting learner, and is promoted to voter automatically once it stays caught up`,
+        `node ${learner.id} rejoined with a different disk (${learner.directoryId}, previously ${learner.replaces}): it is a non-voting learner, and is promoted to voter automatically once it has caught up`,
       );
   }
   if (voters.length > 0 && controllerAt === undefined) {
@@ -159,13 +163,31 @@ export function missingLeaderReason({ raft, identity, config, bootstrapConflict,
   const { count, missing } = electorateOf({ raft, config, absent });
   const present = count - missing.length;
   const needed = Math.floor(count / 2) + 1;
+  const tooFew = (only: number) =>
+    `${QUORUM_PREFIX}has no leader: ${needed} of ${count} voters are required, but only ${only}`;
+  if (present < needed) return `${tooFew(present)} can be reached; ${WAITING_FOR} ${missingNodesText(missing)}`;
   // A node that joins has no log at first either, but only during its first run.
-  if (present >= needed && raft.log.last.index === 0 && identity.starts > 1)
-    return `${QUORUM_PREFIX}has no leader, and this node has no metadata log. If that persists, stop all nodes and run "kontiki quorum recover" on a voter that has its log. If the log was renamed to quorum/log.damaged-N, first move it back to quorum/log`;
-  if (present >= needed)
-    return `${QUORUM_PREFIX}has no leader: an election is in progress among ${present} of ${count} voters`;
-  return `${QUORUM_PREFIX}has no leader: ${needed} of ${count} voters are required, but only ${present} can be reached; ${WAITING_FOR} ${missingNodesText(missing)}`;
+  if (raft.log.last.index === 0)
+    return identity.starts > 1
+      ? `${QUORUM_PREFIX}has no leader, and this node has no metadata log. If that persists, ${RECOVER}. If the log was renamed to quorum/log.damaged-N, first move it back to quorum/log`
+      : `${QUORUM_PREFIX}has no leader, and this node has a new disk. If that persists, too few voters are running with their previous disks: start them, or ${RECOVER}`;
+  const excluded = raft.log.members.voters.flatMap(({ id, directoryId }) => {
+    if (missing.some((node) => node.id === id)) return [];
+    const running = id === identity.nodeId ? identity : heard.get(id);
+    if (running !== undefined && running.directoryId !== directoryId) return `node ${id} has a new disk`;
+    return running === identity && raft.repair !== null ? `node ${id} has a corrupt metadata log` : [];
+  });
+  const able = present - excluded.length;
+  if (able >= needed)
+    return `${QUORUM_PREFIX}has no leader: an election is in progress among ${able} of ${count} voters`;
+  const advice =
+    able + missing.length >= needed
+      ? `${WAITING_FOR} ${missingNodesText(missing)}`
+      : `if that persists, reattach a voter's previous disk, or ${RECOVER}`;
+  return `${tooFew(able)} can vote, because ${excluded.join(" and ")}; ${advice}`;
 }
+
+const RECOVER = 'stop all nodes and run "kontiki quorum recover" on a voter that has its log';
 
 function electorateOf({ raft, config: { peers }, absent }: Pick<Seen, "raft" | "config" | "absent">): Electorate {
   const voters = raft?.log.members.voters ?? [];

@@ -46,7 +46,7 @@ export interface QuorumConfig {
   readonly segmentBytes?: number;
   /** The newest version of entries that the state machine can read, which members exchange. Default 0: unknown. */
   readonly reads?: number;
-  /** How long a wiped voter must be caught up, and its old disk silent, before it votes again. Default 10,000. */
+  /** How long a wiped voter's old disk must be silent before it is replaced. Default: twice `electionMs`. */
   readonly replaceAfterMs?: number;
 }
 
@@ -152,6 +152,8 @@ export interface QuorumStatus {
   readonly role: "founding" | "follower" | "candidate" | "leader";
   /** A voter that rejoined with a wiped disk is a "learner". "none" means that this node is not a known member. */
   readonly standing: "voter" | "learner" | "none";
+  /** Whether the members in this node's log are committed. */
+  readonly isMembershipCommitted: boolean;
   readonly term: Term;
   readonly leader: NodeId | null;
   readonly commitIndex: Index;
@@ -180,6 +182,8 @@ export interface MemberStatus {
   readonly directoryId: Uuid;
   readonly host: string;
   readonly port: number;
+  /** On a learner, the directory id of the voter that it is about to replace. */
+  readonly replaces?: Uuid;
   /** The highest index that is durable on the member. Non-leaders report 0 for other members. */
   readonly matchIndex: Index;
   /** The last reported `matchIndex`, which is not reset on a disconnect or reconnect. */
@@ -191,6 +195,8 @@ export interface MemberStatus {
   readonly lastCaughtUpMs: number;
   /** The newest entry version that the member can read, as last reported to this process. */
   readonly reads?: number;
+  /** The leader's connection to the member has broken. */
+  readonly disconnected?: true;
   /** The member's process has exited: its streams broke, and a new connection was refused. */
   readonly gone?: true;
 }

@@ -147,7 +147,7 @@ function nodeRows(seen: HealthScan, quorum: QuorumInfo | null, { kind, leader }:
         address: broker?.address ?? null,
         rack: broker?.rack ?? null,
         role: member?.role ?? (kind === "zookeeper" && id === leader ? "leader" : null),
-        activity: member === undefined ? null : activityText(member, members),
+        activity: member === undefined ? null : activityText(member),
         leaders: seen.leaders.get(id) ?? 0,
         replicas: broker?.replicas ?? 0,
         disk: disks.length === 0 ? null : { totalBytes: bytes("totalBytes"), freeBytes: bytes("freeBytes") },

@@ -5,13 +5,13 @@
  */
 import type { BrokerInfo } from "../cluster/brokers.js";
 import type { UnhealthyPartition } from "../cluster/unhealthy-partition-causes.js";
-import { isBehind, type QuorumMember } from "../voters/voter-and-learner-status.js";
+import { isBehind, type MemberProgress, type QuorumMember } from "../voters/voter-and-learner-status.js";
 
 /** The part of `kontiki status --json` that matters here. */
 export interface Health {
   readonly problems: readonly string[];
   readonly brokers: readonly Pick<BrokerInfo, "id" | "state">[];
-  readonly quorum: { readonly members: readonly Pick<QuorumMember, "id" | "role" | "lag" | "caughtUpMsAgo">[] } | null;
+  readonly quorum: { readonly members: readonly (Pick<QuorumMember, "id" | "role"> & MemberProgress)[] } | null;
   readonly unhealthy: readonly Pick<UnhealthyPartition, "leader" | "isr" | "replicas">[];
 }
 

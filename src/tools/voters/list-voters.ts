@@ -19,7 +19,7 @@ export async function listVoters(client: KafkaClient, note: (text: string) => vo
   const { members, ...quorum } = describeMembers(response.quorum);
   const summary = summarize(members);
   const rows = members.map((one) => {
-    return [one.id, one.role, one.state === "gone" ? "-" : one.lag, activityText(one, members)];
+    return [one.id, one.role, one.state === "gone" ? "-" : one.lag, activityText(one)];
   });
   const text = [
     `quorum: leader ${quorum.leader}, term ${quorum.term}, committed ${quorum.committed}`,

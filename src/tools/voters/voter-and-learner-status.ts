@@ -18,7 +18,7 @@ export interface QuorumMember {
   readonly end: number;
   /** Entries behind the leader. */
   readonly lag: number;
-  /** Null if the member has not caught up since the leader's election. */
+  /** Null if the member has not caught up since the leader's election, or since its connection broke. */
   readonly caughtUpMsAgo: number | null;
   /** The time since the member's last request to the leader, or null if there was none since the election. */
   readonly silentMs: number | null;
@@ -37,9 +37,7 @@ const QUIET_MS = 1_000;
 const SILENT_MS = 5_000;
 /** A member that was caught up within this time counts as in sync. */
 const IN_STEP_MS = 2_000;
-/** How long a voter with a new disk must be in sync before it votes again (the quorum's `returnAfterMs`). */
-const RETURN_MS = 10_000;
-/** Longer than an election or a restart takes. */
+/** Longer than an election takes. */
 const LATE_MS = 10_000;
 
 export const entries = (count: number): string => (count === 1 ? "1 entry" : `${thousands(count)} entries`);
@@ -76,15 +74,20 @@ export function describeMembers({ leader, term, committed, voters, observers }: 
   return { leader, term, committed, members };
 }
 
-/** Whether the member has been lagging for longer than an election or a restart takes. */
-export function isBehind({ lag, caughtUpMsAgo }: Pick<QuorumMember, "lag" | "caughtUpMsAgo">): boolean {
-  return caughtUpMsAgo === null ? lag > 0 : caughtUpMsAgo > LATE_MS;
+export type MemberProgress = Pick<QuorumMember, "lag" | "caughtUpMsAgo"> & Partial<Pick<QuorumMember, "silentMs">>;
+
+/** Whether the member is disconnected, or has been lagging for longer than an election takes. */
+export function isBehind({ lag, caughtUpMsAgo, silentMs = null }: MemberProgress): boolean {
+  // Older versions of DescribeQuorum report neither time.
+  return caughtUpMsAgo === null ? lag > 0 || silentMs !== null : caughtUpMsAgo > LATE_MS;
 }
 
 /** Describes the lagging voters. With one more failure, the quorum may lose its majority. */
 export function laggingVoters({ members }: Pick<QuorumInfo, "members">): readonly string[] {
   return members.flatMap((member) => {
-    if (member.role !== "voter" || !isBehind(member)) return [];
+    if (member.state === "returns") return [`node ${member.id} has a new disk, and does not vote yet`];
+    const isReplaced = members.some(({ id, state }) => id === member.id && state === "returns");
+    if (member.role !== "voter" || isReplaced || !isBehind(member)) return [];
     return [
       member.caughtUpMsAgo === null
         ? `voter ${member.id} is not replicating the metadata log`
@@ -93,15 +96,12 @@ export function laggingVoters({ members }: Pick<QuorumInfo, "members">): readonl
   });
 }
 
-export function activityText(
-  { id, role, state, lag, silentMs }: QuorumMember,
-  members: readonly QuorumMember[],
-): string {
+export function activityText({ role, state, lag, silentMs }: QuorumMember): string {
   switch (state) {
     case "gone":
       return silentMs === null ? "gone" : `gone for ${counted(Math.round(silentMs / 1_000), "second")}`;
     case "returns":
-      return `rejoined with a different disk, becomes a voter again in ${returnSeconds(id, members)}`;
+      return "rejoined with a different disk, becomes a voter again once it has caught up";
     case "catches-up":
       return silentMs !== null && silentMs > QUIET_MS
         ? `no contact for ${counted(Math.round(silentMs / 1_000), "second")}`
@@ -109,12 +109,6 @@ export function activityText(
     case "in-step":
       return role === "leader" ? "leads" : role === "voter" ? "votes" : "follows as a learner";
   }
-}
-
-/** The new disk must be in sync, and the old disk out of contact, for `RETURN_MS`. Only the latter time is known. */
-function returnSeconds(id: number, members: readonly QuorumMember[]): string {
-  const silentMs = members.find((member) => member.id === id && member.role !== "learner")?.silentMs ?? RETURN_MS;
-  return `${counted(Math.max(1, Math.ceil((RETURN_MS - silentMs) / 1_000)), "second")} at the earliest`;
 }
 
 /** How many more voters may fail before the quorum loses its majority. Negative if it already has. */
@@ -158,7 +152,7 @@ export function learnerNotes(members: readonly QuorumMember[], { offer } = advis
       switch (state) {
         case "returns": {
           const before = members.find((member) => member.id === id && member.role !== "learner")?.directory;
-          return `node ${id} rejoined with a different disk (${directory}, previously ${before}): it is a learner and does not vote${behind}; it becomes a voter again automatically, in ${returnSeconds(id, members)}. If the old disk still exists, start the node with the old disk`;
+          return `node ${id} rejoined with a different disk (${directory}, previously ${before}): it is a learner and does not vote${behind}; it becomes a voter again automatically once it has caught up. If the old disk still exists, start the node with the old disk`;
         }
         case "catches-up":
           return `node ${id} is joining: it is ${entries(lag)} behind`;

@@ -156,6 +156,7 @@ export class TestQuorum {
       directoryId: uuid(`v${String(id).padStart(21, "0")}`),
       role: id === this.leader ? "leader" : "follower",
       standing: "voter",
+      isMembershipCommitted: true,
       term: this.term,
       leader: this.leader,
       commitIndex: this.log.length,

@@ -1,7 +1,12 @@
 /** How an operator's command changes the quorum's membership, step by step. */
 import { describe, expect, test } from "vitest";
 import { nodeId, NO_UUID, uuid } from "../../../src/platform/base/branded-id-types.js";
-import { changeVoters, handsOverFirst, nextStep } from "../../../src/controller/quorum/voter-administration.js";
+import {
+  changeVoters,
+  describeQuorum,
+  handsOverFirst,
+  nextStep,
+} from "../../../src/controller/quorum/voter-administration.js";
 import type { VoterCommand } from "../../../src/controller/coordination/quorum-administration.js";
 import type {
   ChangeResult,
@@ -30,6 +35,7 @@ const status = (voters: readonly MemberStatus[], learners: readonly MemberStatus
   directoryId: disk(1),
   role: "leader",
   standing: "voter",
+  isMembershipCommitted: true,
   term: 2,
   leader: nodeId(1),
   commitIndex: 5,
@@ -55,6 +61,26 @@ const remove = (id: number, at = 0): VoterCommand => ({
   clusterId: "ours",
   voter: { id: nodeId(id), directoryId: disk(id, at) },
   withinMs: 1_000,
+});
+
+describe("the description of the quorum", () => {
+  const voters = (of: QuorumStatus) => {
+    const response = describeQuorum({ status: () => of } as Quorum);
+    if (response.kind !== "describe-quorum" || !response.quorum.ok) throw new Error("the quorum has a leader");
+    return response.quorum.voters.map(({ directoryId, lastCaughtUpMs }) => [directoryId, lastCaughtUpMs]);
+  };
+
+  test("does not show a disconnected voter as caught up", () =>
+    expect(voters(status([member(1), { ...member(2), disconnected: true }]))).toEqual([
+      [disk(1), 0],
+      [disk(2), -1],
+    ]));
+
+  test("lists a replaced disk until its successor votes", () =>
+    expect(voters(status([member(1)], [{ ...member(2, 1), replaces: disk(2) }, member(3)]))).toEqual([
+      [disk(1), 0],
+      [disk(2), -1],
+    ]));
 });
 
 describe("the next step of a voter change", () => {

@@ -235,7 +235,7 @@ describe("a wiped voter", () => {
     expect(s.inspect(3).role).toBe("follower");
   });
 
-  test("replaces its old identity after staying caught up: the old voter's removal is committed before the promotion", () => {
+  test("replaces its old identity after the waiting period: the old voter's removal is committed before the promotion", () => {
     const s = wiped();
     beat(s, AFTER_MS - 500);
     expect(nextReplacement(s.raft(1), s.cluster.now)).toBeNull();
@@ -282,12 +282,11 @@ describe("a wiped voter", () => {
     expect(withNewLearner(other.raft(1).log.members, member(5)).learners.at(-1)).toEqual(member(5));
   });
 
-  test("is promoted only after it has been caught up, and its old identity silent, for the whole waiting period", () => {
+  test("is promoted only while it is caught up, and after its old identity was silent for the whole waiting period", () => {
     const s = beat(wiped(), AFTER_MS - 500);
-    beat(s.isolate(3), 1_500).heal(); // the learner lags briefly
-    beat(s, 1_500);
+    beat(s.isolate(3), 1_500);
     expect(nextReplacement(s.raft(1), s.cluster.now)).toBeNull();
-    beat(s, 1_000);
+    beat(s.heal(), 500);
     s.cluster.considerMembers();
     expect(voters(s)).toBe("10 20");
     beat(s.isolate(3).settle().propose(1, "b"), 1_500); // node 2 has both the removal and the new entry

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { missingVote } from "../../../src/node/vote-readiness.js";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
 import { PeerConnections } from "../../../src/controller/raft/peer-connections.js";
 import { UNDIALED_MS } from "../../../src/controller/raft/choose-successor.js";
@@ -192,7 +193,7 @@ describe("a quorum of complete nodes", () => {
     expect(sent.length).toBe(new Set(sent).size + lost);
   });
 
-  test("a wiped voter returns as a learner, reports that, and is promoted automatically once it has stayed caught up", async () => {
+  test("a wiped voter returns as a learner, reports that, and is promoted automatically once it has caught up", async () => {
     const replaceAfterMs = 1_000;
     nodes = await Nodes.start(3, { replaceAfterMs });
     await nodes.commit("a");
@@ -221,6 +222,35 @@ describe("a quorum of complete nodes", () => {
     nodes.kill(other); // the wiped node's vote counts now
     await nodes.commit("c");
     expect(nodes.faults).toEqual([]);
+  });
+
+  test("a wiped voter is ready only once the quorum survives the loss of the next disk", async () => {
+    nodes = await Nodes.start(3);
+    await nodes.commit("a");
+    for (const next of [...nodes.nodes, ...nodes.nodes]) {
+      nodes.kill(next);
+      next.host.disk.wipe();
+      await nodes.boot(next);
+      await nodes.until("it is ready", () => missingVote(next.quorum.status()) === null);
+    }
+    await nodes.commit("b");
+    expect((await nodes.until("a leader", () => nodes!.leader())).machine.texts).toEqual(["a", "b"]);
+    expect(nodes.faults).toEqual([]);
+  });
+
+  test("no node reports an election if a majority of the voters has new disks", async () => {
+    nodes = await Nodes.start(3);
+    await nodes.commit("a");
+    const [kept, ...wiped] = nodes.nodes;
+    for (const node of wiped) nodes.kill(node);
+    for (const node of wiped) node.host.disk.wipe();
+    await nodes.boot(wiped[0]!);
+    const says = (node: typeof kept, text: RegExp) =>
+      nodes!.until(String(text), () => text.test(node!.quorum.status().awaits ?? ""));
+    await says(kept, /only 1 can vote, because node 2 has a new disk; waiting for node 3/);
+    await nodes.boot(wiped[1]!);
+    await says(kept, /only 1 can vote, because node 2 has a new disk and node 3 has a new disk.*quorum recover/);
+    await says(wiped[1], /has a new disk.*quorum recover/);
   });
 
   test("a proposal gets its own log index, even if a membership change follows immediately", async () => {

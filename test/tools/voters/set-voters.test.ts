@@ -123,7 +123,7 @@ describe("the state of the quorum", () => {
     expect(tolerableFailures(members)).toBe(0);
     expect(summarize(members)).toEqual([
       "2 of 3 voters in sync: if one more fails, metadata cannot change",
-      `node 2 rejoined with a different disk (${disk(2, 1)}, previously ${disk(2)}): it is a learner and does not vote, and is 10 entries behind; it becomes a voter again automatically, in 1 second at the earliest. If the old disk still exists, start the node with the old disk`,
+      `node 2 rejoined with a different disk (${disk(2, 1)}, previously ${disk(2)}): it is a learner and does not vote, and is 10 entries behind; it becomes a voter again automatically once it has caught up. If the old disk still exists, start the node with the old disk`,
       "node 3 is joining: it is 90 entries behind",
       'node 4 replicates the metadata log as a learner: "kontiki voters add 4" makes it a voter',
       'node 5 is not a voter and is not replicating the metadata log: start it, or remove it with "kontiki voters remove 5" if it is permanently lost',
@@ -139,7 +139,7 @@ describe("the state of the quorum", () => {
     const { members } = describeMembers(
       quorum([own, replica(1, { heard: 4_000, caughtUp: 4_000, end: 84 }), replica(2, { caughtUp: 4_000, end: 84 })]),
     );
-    expect(members.map((member) => activityText(member, members))).toEqual([
+    expect(members.map((member) => activityText(member))).toEqual([
       "leads",
       "no contact for 4 seconds",
       "catching up: 16 entries behind",
@@ -158,7 +158,7 @@ describe("the state of the quorum", () => {
       summarize(
         describeMembers(quorum([own, replica(1), replica(2, { heard: 6_500 })], [replica(2, { at: 1 })])).members,
       )[1],
-    ).toContain("it becomes a voter again automatically, in 4 seconds at the earliest");
+    ).toContain("it becomes a voter again automatically once it has caught up");
   });
 });
 

@@ -132,12 +132,7 @@ function onAppendAccepted(
     announceCommitSoon(role, out);
   }
   progress.next = Math.max(progress.next, progress.match + 1);
-  if (progress.match >= progress.goal) {
-    // A busy disk interrupts a learner now and then, which must not keep it from replacing a voter that is gone.
-    const gapMaxMs = Math.max(raft.timing.electionMs, raft.timing.replaceAfterMs / 2);
-    if (out.nowMs - progress.caughtUpMs >= gapMaxMs) progress.caughtUpSinceMs = out.nowMs;
-    progress.caughtUpMs = out.nowMs;
-  }
+  if (progress.match >= progress.goal) progress.caughtUpMs = out.nowMs;
   progress.goal = raft.commit;
   tryCommit(raft, out);
   if (raft.role === role) finishTransfer(raft, role, from, out);

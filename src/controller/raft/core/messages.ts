@@ -135,8 +135,8 @@ export interface Timing {
   readonly uncommittedMaxBytes: number;
   readonly readsMax: number;
   /**
-   * How long a voter's new disk must be caught up, and its old disk absent, before the new disk replaces the old one.
-   * The delay allows for an old disk that only failed to mount.
+   * How long a voter's old disk must be silent before its new disk replaces it. The delay keeps a second process with
+   * the same node id from taking the vote of a running voter.
    */
   readonly replaceAfterMs: number;
 }
@@ -150,7 +150,7 @@ export const TIMING: Timing = {
   chunkBytes: 256 << 10,
   uncommittedMaxBytes: 64 << 20,
   readsMax: 10_000,
-  replaceAfterMs: 10_000,
+  replaceAfterMs: 2_000,
 };
 
 const LEADER_TIMEOUT_MIN_MS = 750;
@@ -164,7 +164,7 @@ export function minLeaderTimeoutMs({ electionMs }: Pick<Timing, "electionMs">): 
 export function timingOf({
   electionMs = TIMING.electionMs,
   heartbeatMs = Math.min(electionMs / 4, minLeaderTimeoutMs({ electionMs }) / 3),
-  replaceAfterMs = TIMING.replaceAfterMs,
+  replaceAfterMs = 2 * electionMs,
 }: Partial<Timing>): Timing {
   return { ...TIMING, electionMs, heartbeatMs, replaceAfterMs };
 }

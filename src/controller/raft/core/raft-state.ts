@@ -134,8 +134,6 @@ export interface Progress {
   goal: Index;
   /** When the follower last reached `goal`. */
   caughtUpMs: number;
-  /** Since when the follower has kept reaching `goal` at least once per election timeout. */
-  caughtUpSinceMs: number;
   /**
    * The snapshot transfer in progress. `follows` is the first round started after the current chunk was sent, or null.
    * Once the follower acknowledges that round, the chunk is no longer in flight.

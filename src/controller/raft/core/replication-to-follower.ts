@@ -25,7 +25,6 @@ export function trackMembers(raft: RaftState, role: LeaderRole, nowMs: number): 
       round: 0,
       goal: raft.commit,
       caughtUpMs: -Infinity,
-      caughtUpSinceMs: Infinity,
       snapshot: null,
     });
   }

@@ -1,8 +1,8 @@
 /**
  * A voter whose disk was wiped rejoins as a new member (KIP-853), because it has lost the record of its votes. It
- * starts as a learner. Once the learner has been caught up and the old disk absent for `replaceAfterMs`, two
+ * starts as a learner. Once the learner has caught up and the old disk has been silent for `replaceAfterMs`, two
  * single-server changes remove the old voter and promote the learner. The log records which voter a learner replaces,
- * so that a new leader can finish the replacement.
+ * so that a new leader can finish the replacement. If the old disk returns later, it replaces the new one in turn.
  */
 import { memberKey, type Member, type Membership } from "../types.js";
 import { mayChange } from "./membership.js";
@@ -54,7 +54,7 @@ function replacementOf(raft: RaftState, role: LeaderRole, who: Member, nowMs: nu
       : null;
   }
   const oldSilentMs = nowMs - (role.progress.get(memberKey(old))?.heardMs ?? nowMs);
-  if (isCaughtUp && nowMs - progress.caughtUpSinceMs >= replaceAfterMs && oldSilentMs >= replaceAfterMs) {
+  if (isCaughtUp && oldSilentMs >= replaceAfterMs) {
     return { members: { voters: voters.filter((member) => member !== old), learners }, who, step: "remove-old-voter" };
   }
   if (oldSilentMs < electionMs && nowMs - progress.heardMs >= replaceAfterMs)
