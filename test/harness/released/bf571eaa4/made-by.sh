@@ -106,7 +106,7 @@ tiered() {
   write orders; uploaded orders
   kontiki topics empty orders --partition 2 --before 5 --yes
   grep -Ev '"partition":2,"offset":[0-4],' ledger >kept; mv kept ledger
-  node "$here/made-by.mjs" "$build"; write orders prices; uploaded orders; uploaded prices
+  node "$here/../bf571eaa4/made-by.mjs" "$build"; write orders prices; uploaded orders; uploaded prices
   kontiki topics alter prices --remove-config local.retention.ms
   write prices
   kontiki groups reset billing --topic orders --to 7 --yes
