@@ -37,9 +37,11 @@ export const loadKontiki = (root = ROOT, tag = IMAGE.tag) =>
     };
   });
 
-/** Loads a released build, tagged with its commit. @returns its checkout */
-export async function loadReleased(commit) {
-  const root = builtClone(commit);
-  await loadKontiki(root, commit);
-  return root;
+/** The only release whose nodes must run next to this build. */
+export const NEWEST_RELEASE = "345451ae0";
+
+/** Loads the image of the newest release, tagged with its commit. @returns the chart of the release `chartCommit` */
+export async function loadReleased(chartCommit = NEWEST_RELEASE) {
+  await loadKontiki(builtClone(NEWEST_RELEASE), NEWEST_RELEASE);
+  return `${builtClone(chartCommit)}/deploy/chart`;
 }

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # What a released build promised, against the build in dist/: each folder here is named for the commit of a release and holds its version, what it stored
-# and what programs could rely on. Three checks a release: its data opens whole, nothing of its surface is gone, and a running cluster goes
-# from it to this build, back, and here again for good while a client writes. A folder may hold the surface alone: what that build stores is then seen by the last check.
+# and what programs could rely on. Each release's data must open whole, and nothing of its surface may be gone. A folder may hold the surface alone.
+# Only the newest release has to run next to this build: a cluster goes from it to this build and back while a client writes.
 #
-#   test/harness/released/run.sh [commit...]    all of them when none is named, but for the upgrades in `by_name`, which never has the newest release
-#                                       `newest` names the release with the highest version
-#   --data, --upgrades                  as the first argument: only the surface and the stored data, or only the upgrades
+#   test/harness/released/run.sh [commit...]    all of them when none is named; `newest` names the release with the highest version
+#   --data, --upgrades                  as the first argument: only the surface and the stored data, or only the upgrade
 #   --data --quick                      the same without the stored data in `superseded`; of the other old releases, only the data of killed nodes
 #   KONTIKI_CI_COUNTS=FILE              takes a line "passed failed skipped" at the end, for .ci/run
 set -u
@@ -17,7 +16,7 @@ only=
 case "${1:-}" in --data | --upgrades) only=$1; shift ;; esac
 # The next release stores the same kinds of data, in formats that differ little.
 superseded= quick=
-[ "${1:-}" = --quick ] && { superseded=" 2cf57af f12a120e 5032e5b0 " quick=yes; shift; }
+[ "${1:-}" = --quick ] && { superseded=" 2cf57af f12a120e 5032e5b0 bf571eaa4 " quick=yes; shift; }
 newest=$(cd $here && grep . */version | sort -t : -k 2 -V | tail -n 1 | cut -d / -f 1)
 releases=("${@/#newest/$newest}")
 [ ${#releases[@]} -eq 0 ] && for folder in "$here"/*/; do releases+=("$(basename "$folder")"); done
@@ -27,21 +26,16 @@ check() { # seconds, command...
   local most="$1"; shift
   if timeout -k 5 "$most" "$@"; then passed=$((passed + 1)); else failed=$((failed + 1)); echo "FAILED: ${*#"$here"/}"; fi
 }
-# Each upgrade builds its release first. These lie between releases whose upgrades run each time, and 2cf57af goes through all their feature levels.
-by_name=" df7b8f1 208ab39 ebd229b1 "
 surfaces=()
 for release in "${releases[@]}"; do surfaces+=("$here/$release/surface.txt"); done
 [ "$only" = --upgrades ] || check 300 "$here/check-surface.mjs" --against "${surfaces[@]}"
 for release in "${releases[@]}"; do
   kind=(); [[ -n $quick && $release != "$newest" ]] && kind=(--only=killed)
   [[ $only != --upgrades && $superseded != *" $release "* && -d $here/$release/expected ]] && check 900 "$here/check-data" "${kind[@]}" "$here/$release"
-  if [[ $only == --data || $by_name == *" $release "* && $# -eq 0 ]]; then
+  if [[ $only == --data || $release != "$newest" ]]; then
     continue
   elif git cat-file -e "$release^{commit}" 2>/dev/null; then
-    forgood=(); [ "$release" = 2cf57af ] && forgood=(--for-good --share) # the oldest data, and what becomes of it once nobody can go back
-    [ "$release" = ebd229b1 ] && forgood=(--share) # the last build before share groups
-    [ "$release" = f12a120e ] && forgood=(--raise) # no client raises level 5
-    check 300 "$here/check-upgrade.mjs" "$release" --back "${forgood[@]}"
+    check 300 "$here/check-upgrade.mjs" "$release" --back
   else
     skipped=$((skipped + 1)); echo "skipped: check-upgrade $release: this clone does not hold that commit (git fetch --unshallow)"
   fi

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { ADMINISTRATOR, authority } from "../certificates.mjs";
 import { CHART, Client, k, RELEASE, secret } from "../cluster.mjs";
-import { IMAGE, loadReleased } from "../images.mjs";
+import { IMAGE, loadReleased, NEWEST_RELEASE } from "../images.mjs";
 import { helm, kubectl, NAMESPACE } from "../target.mjs";
 import { clientText, identities, same, seconds, SMALL, timed, UNEXPECTED_WARNING } from "./common.mjs";
 
@@ -92,12 +92,12 @@ export const PORT_SCENARIOS = {
   "close-ports": {
     layout: "none",
     needs: "images",
-    what: "a release of 0.3.0 with SASL is upgraded, and its open ports are closed while a client writes",
+    what: "a release of the 0.3.0 chart with SASL is upgraded, and its open ports are closed while a client writes",
     async play({ cluster }) {
-      const root = await loadReleased(RELEASED);
+      const chart = await loadReleased(RELEASED);
       const certificate = await createSecrets();
-      Object.assign(cluster.values, VALUES, { "image.tag": RELEASED });
-      cluster.chart = `${root}/deploy/chart`;
+      Object.assign(cluster.values, VALUES, { "image.tag": NEWEST_RELEASE });
+      cluster.chart = chart;
       await cluster.install().finally(() => (cluster.chart = CHART));
       const client = await startWriter(cluster);
       await expectOpen(cluster, [9091, 9093, 9094]);

@@ -1,13 +1,12 @@
 /** Upgrades that went wrong, and the next one that mends them; what an upgrade leaves alone; who is waited for, and for how long. */
 import { CHART, Client, k } from "../cluster.mjs";
-import { IMAGE, loadReleased } from "../images.mjs";
+import { IMAGE, loadReleased, NEWEST_RELEASE } from "../images.mjs";
 import { until } from "../processes.mjs";
 import { fault, NAMESPACE } from "../target.mjs";
 import { clientText, identities, LAYOUTS, refusal, same, says, seconds, SMALL, timed } from "./common.mjs";
 
 const MISSING_IMAGE = { "image.tag": "none" };
 const SET = "statefulset/kontiki-controller";
-const RELEASED = "c5d42e7";
 
 /** All pods are there, and none runs. */
 const broken = (cluster, count) =>
@@ -34,9 +33,8 @@ export const UPGRADES = {
     needs: "images",
     what: "from a released build and its chart to these, by one upgrade",
     async play({ cluster }) {
-      const root = await loadReleased(RELEASED);
-      Object.assign(cluster, { chart: `${root}/deploy/chart` });
-      Object.assign(cluster.values, LAYOUTS.three.values, { "image.tag": RELEASED });
+      cluster.chart = await loadReleased();
+      Object.assign(cluster.values, LAYOUTS.three.values, { "image.tag": NEWEST_RELEASE });
       await cluster.install();
       const client = await Client.start();
       await client.flows();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { ADMINISTRATOR, authority } from "../certificates.mjs";
 import { CHART, k, secret } from "../cluster.mjs";
-import { IMAGE, loadReleased } from "../images.mjs";
+import { IMAGE, loadReleased, NEWEST_RELEASE } from "../images.mjs";
 import { until } from "../processes.mjs";
 import { NAMESPACE } from "../target.mjs";
 import { identities, same, says, seconds, SMALL, timed } from "./common.mjs";
@@ -115,11 +115,11 @@ export const ZONES = {
   "zones-kept": {
     layout: "none",
     needs: "lab",
-    what: "from 0.5.0 with the production values and all volumes in one zone, by two upgrades",
+    what: "from the 0.5.0 chart with the production values and all volumes in one zone, by two upgrades",
     play: ({ cluster }) =>
       inZones(cluster, "aaa", async () => {
-        useProductionValues(cluster, `${await loadReleased(RELEASE_0_5_0)}/deploy/chart`);
-        cluster.values["image.tag"] = RELEASE_0_5_0;
+        useProductionValues(cluster, await loadReleased(RELEASE_0_5_0));
+        cluster.values["image.tag"] = NEWEST_RELEASE;
         await cluster.install();
         await cluster.kontiki(POD, "topics", "create", "before");
 
