@@ -21,6 +21,7 @@ export const NOTHING_HELD: HeldLock = { release: () => undefined };
 /** A node must be able to start on a full disk. The other errors are reported by the first write to the directory. */
 const CANNOT_CREATE = new Set(["ENOSPC", "EDQUOT", "EROFS", "EACCES", "EPERM"]);
 const SQLITE_BUSY = 5;
+const PATH_MAX_BYTES = 500; // SQLite's limit is 512, including the suffix of its journal
 /** SQLite locks in several steps, so two processes that start together could both fail without a retry. */
 const RETRY_MS = 50;
 
@@ -32,6 +33,8 @@ export function lockWithFcntl(file: string): HeldLock | null {
   // Other runtimes, in which applications may run their tests, can lack this module.
   const sqlite = realProcess.getBuiltinModule("node:sqlite") as typeof import("node:sqlite") | undefined;
   if (sqlite === undefined || !createEmpty(file)) return NOTHING_HELD;
+  if (Buffer.byteLength(file) > PATH_MAX_BYTES)
+    throw new Error(`cannot lock ${file}: use a directory whose path is shorter than ${PATH_MAX_BYTES - 20} bytes`);
   const database = new sqlite.DatabaseSync(file, { timeout: RETRY_MS });
   try {
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
