@@ -43,6 +43,7 @@ import { crashReport, forgetCrash, previousBrokerEpoch } from "../broker/replica
 import { ReplicaManager } from "../broker/replication/replica-manager.js";
 import type { ReplicasInspection } from "../broker/replication/request-types.js";
 import { CORDONED, coversAll } from "../controller/metadata/cordon.js";
+import { configuredDefaults } from "../controller/metadata/default-replication-factor.js";
 import type { MetadataImage } from "../controller/metadata/image-interfaces.js";
 import { JOURNAL_LEVEL } from "../controller/metadata/records.js";
 import { listOf } from "../controller/metadata/parse-setting-value.js";
@@ -58,6 +59,7 @@ import { usableHeapBytes } from "../platform/world/memory-budget-split.js";
 import type { World } from "../platform/world/world.js";
 import type { BrokerConfig } from "./config.js";
 import { watchMemory } from "./memory-budget-updater.js";
+import { stopIfMinIsrIsIgnored } from "./min-isr-check.js";
 import { AuditTrail } from "../broker/server/audit/audit-trail.js";
 
 /** Log recovery progress: the number of logs opened so far, out of those found on disk. */
@@ -200,6 +202,9 @@ export async function startBroker(
     if (previous === null && image.clusterId !== "" && !directories.hasUnidentifiedLogs)
       directories.adoptCluster(image.clusterId);
   });
+  const configured = configuredDefaults(settings.defaults);
+  if (configured.minIsr !== undefined)
+    stopIfMinIsrIsIgnored(world, coordination, { nodeId, incarnation }, configured.minIsr);
   const quotas = new ClientQuotas(world.clock, quotaWindows(settings));
   const nodesListener = config.listeners.length > 1 ? config.interBrokerListener : null;
   const limits = connectionLimits({ world, settings: recoverableLimits(settings) }, nodesListener);
@@ -312,6 +317,7 @@ export async function startBroker(
     listeners: advertised,
     nodePort: { host: inner?.host ?? "localhost", port: inner?.port ?? 0 },
     rack: config.rack,
+    configured,
     heapBytes: usableHeapBytes(world.memoryBudget.limits),
     ...(tier.bucket.store === null ? {} : { hasBucket: true }),
     cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),

@@ -1,6 +1,6 @@
 /**
- * Settings of a development cluster on one machine, on loopback. With three or more nodes, topics have three replicas,
- * two of which must be in sync. The nodes are combined brokers and controllers, or use ZooKeeper.
+ * Settings of a development cluster on one machine, on loopback. The nodes are combined brokers and controllers, or
+ * use ZooKeeper.
  */
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 
@@ -20,20 +20,13 @@ const HOST = "127.0.0.1";
 const BOTH = "localhost";
 
 export function nodeSettings(node: DevNode): Map<string, string> {
-  const replicas = String(Math.min(3, node.count));
   const port = node.ports[node.index] ?? 0;
-  const inSync = node.count >= 3 ? "2" : "1";
   const { zookeeper = null } = node;
   return new Map<string, string>([
     ["node.id", String(node.index + 1)],
-    ...(zookeeper === null ? quorumOf(node) : onZooKeeper(zookeeper, port)),
+    ...(zookeeper === null ? quorumOf(node) : onZooKeeper(zookeeper, port, node.count)),
     ["advertised.listeners", `PLAINTEXT://${HOST}:${port}`],
     ["log.dirs", `${node.data}/node-${node.index + 1}`],
-    ["default.replication.factor", replicas],
-    ["min.insync.replicas", inSync],
-    ["offsets.topic.replication.factor", replicas],
-    ["transaction.state.log.replication.factor", replicas],
-    ["transaction.state.log.min.isr", inSync],
     ["group.initial.rebalance.delay.ms", "0"],
   ]);
 }
@@ -56,10 +49,11 @@ export const OWN_TICK_MS = 500;
 /** The same session timeout as in Raft mode (`broker.session.timeout.ms`). Kafka's default is 18 s. */
 const SESSION_MS = 3_000;
 
-function onZooKeeper(connect: string, port: number): Some {
+function onZooKeeper(connect: string, port: number, count: number): Some {
   return [
     ["kontiki.coordination", "zookeeper" satisfies Coordinator],
     ["zookeeper.connect", connect],
+    ["kontiki.brokers.expected", String(count)], // there are no voters to count
     ["zookeeper.session.timeout.ms", String(SESSION_MS)],
     ["listeners", `PLAINTEXT://${BOTH}:${port}`],
   ];

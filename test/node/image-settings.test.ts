@@ -14,7 +14,9 @@ import { containerBroker } from "../../src/cli/connect/container-default-broker.
 import { checkWritable } from "../../src/node/data-directory-checks.js";
 import type { ShellOutput } from "../../src/platform/host/process/run-shell-command.js";
 import { exists } from "../../src/platform/host/process/container-file-helpers.js";
-import { defaultReplicationFactor } from "../../src/controller/metadata/default-replication-factor.js";
+import { BrokerSettings } from "../../src/broker/server/broker-settings.js";
+import { nodeId } from "../../src/platform/base/branded-id-types.js";
+import { Model } from "../controller/coordination/model.js";
 
 const ROOT = join(__dirname, "../..");
 const text = (path: string) => readFileSync(join(ROOT, path), "utf8");
@@ -33,7 +35,9 @@ test("by default the image runs a single node whose controller is reachable only
     controllerListener: { host: "127.0.0.1", port: 9093 },
     listeners: [{ bind: { host: "", port: 9092 }, isDialled: true }],
   });
-  expect(settings.number("offsets.topic.replication.factor")).toBe(1);
+  const model = new Model();
+  model.up(1);
+  expect(new BrokerSettings(nodeId(1), settings, () => model.image).number("offsets.topic.replication.factor")).toBe(1);
 });
 
 test("a variable changes its own setting and leaves the others", () => {
@@ -84,13 +88,11 @@ test("Bitnami's users need a password each, which may have quotes", () => {
 test("a sole voter gives internal topics a replica on each joined broker, or obeys a configured factor", () => {
   const voter = { KAFKA_LISTENERS: "PLAINTEXT://:9092,CONTROLLER://:9093", KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:9093" };
   const replicasWith = (brokers: number, more = {}) => {
-    const { settings } = load({ ...voter, ...more });
-    const expected = settings.number("kontiki.brokers.expected");
+    const model = new Model();
+    model.up(...Array.from({ length: brokers }, (_, i) => i + 1));
+    const settings = new BrokerSettings(nodeId(1), load({ ...voter, ...more }).settings, () => model.image);
     return (["offsets.topic", "transaction.state.log"] as const).map((topic) =>
-      defaultReplicationFactor(Array<object>(brokers).fill({}), {
-        factor: settings.number(`${topic}.replication.factor`),
-        expected,
-      }),
+      settings.number(`${topic}.replication.factor`),
     );
   };
   expect([1, 2, 3, 4].flatMap((brokers) => replicasWith(brokers))).toEqual([1, 1, 2, 2, 3, 3, 3, 3]);

@@ -90,14 +90,6 @@ broker.rack={{ required "rack.value: set it, or choose another rack.from" $value
 {{- if and (gt (int $values.scheduling.brokersPerMachine) 1) (not (hasKey $values.config "kontiki.min.racks")) }}
 kontiki.min.racks=3
 {{- end }}
-{{- if not (hasKey $values.config "min.insync.replicas") }}
-min.insync.replicas=2
-{{- end }}
-{{- range $name := list "default.replication.factor" "offsets.topic.replication.factor" }}
-{{- if not (hasKey $values.config $name) }}
-{{ $name }}=3
-{{- end }}
-{{- end }}
 {{- /* A node refuses settings of a listener that it does not have. */}}
 {{- $ofBrokers := "listener\\.name\\.(replication|external|(sasl_)?(plaintext|ssl))\\..*" }}
 {{- $security := include "kontiki.securitySettings" .root }}

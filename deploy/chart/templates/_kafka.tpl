@@ -135,8 +135,7 @@ unless it is weaker. Takes (dict "root" $ "controller" SETTINGS "broker" SETTING
 
 {{- $config := dict -}}
 {{- $secret := dict -}}
-{{- /* The chart's own defaults for these are not Kafka's. */ -}}
-{{- range $name, $value := mergeOverwrite (dict "min.insync.replicas" "1" "default.replication.factor" "1") $ofControllers $carried -}}
+{{- range $name, $value := mergeOverwrite (dict) $ofControllers $carried -}}
 {{- $isSecret := regexMatch "jaas\\.config$|password|secret|\\.key$" $name -}}
 {{- if hasKey $given.config $name -}}
 {{- else if and $isSecret (contains "-placeholder" $value) -}}

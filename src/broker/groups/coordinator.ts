@@ -147,9 +147,8 @@ export class GroupCoordinator {
       contents: COMMITTED_OFFSETS,
       consequence: "group coordinator is unavailable",
       partitions: settings.number("offsets.topic.num.partitions"),
-      replicationFactor: settings.number("offsets.topic.replication.factor"),
       factorSetting: "offsets.topic.replication.factor",
-      brokersExpected: settings.number("kontiki.brokers.expected"),
+      brokerSettings: settings,
       segmentBytes: settings.number("offsets.topic.segment.bytes"),
     });
     coordination.onImage((image, previous, changes) => {

@@ -13,9 +13,8 @@ export function schemasTopic(settings: SettingsReader<"number">): InternalTopic 
     contents: "schemas",
     consequence: "schemas cannot be registered",
     partitions: 1,
-    replicationFactor: settings.number("offsets.topic.replication.factor"),
     factorSetting: "offsets.topic.replication.factor",
-    brokersExpected: settings.number("kontiki.brokers.expected"),
+    brokerSettings: settings,
     segmentBytes: SEGMENT_BYTES,
     settings: new Map([
       ["cleanup.policy", "compact"],

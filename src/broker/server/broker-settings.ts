@@ -19,10 +19,17 @@ import {
   layeredValues,
   type SettingValue,
 } from "../../controller/metadata/setting-layers.js";
+import { DEFAULT_MIN_ISR } from "../../controller/metadata/default-min-isr.js";
+import { builtInFactor, FACTOR_SETTINGS, FULL_FACTOR } from "../../controller/metadata/default-replication-factor.js";
 import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 
 /** Read-only, but described, so that tools can tell whether an SSL listener authenticates its clients. */
 const LISTENER_CLIENT_AUTH = /^listener\.name\..+\.ssl\.client\.auth$/;
+
+const FACTOR_OF_MIN_ISR: ReadonlyMap<string, BrokerNumberName> = new Map([
+  ["share.coordinator.state.topic.min.isr", "share.coordinator.state.topic.replication.factor"],
+  ["transaction.state.log.min.isr", "transaction.state.log.replication.factor"],
+]);
 
 /** The static settings, from the node's file and environment. */
 export interface StaticSettings {
@@ -69,7 +76,15 @@ export class BrokerSettings {
     const layers = brokerLayers(this.image(), this.defaults);
     // The metadata may have a value from an earlier build.
     const effective = setting.update === "read-only" ? layers.filter(({ source }) => source === "static") : layers;
-    return layeredValues(setting, [setting], effective);
+    return layeredValues({ ...setting, default: this.#sizedDefault(name) ?? setting.default }, [setting], effective);
+  }
+
+  /** The default of a setting that depends on the number of brokers, or null for any other setting. */
+  #sizedDefault(name: string): string | null {
+    if (FACTOR_SETTINGS.some((one) => one === name))
+      return String(builtInFactor(this.image().brokers(), this.defaults));
+    const factor = FACTOR_OF_MIN_ISR.get(name);
+    return factor === undefined ? null : String(this.number(factor) < FULL_FACTOR ? 1 : DEFAULT_MIN_ISR);
   }
 
   definition(name: string): BrokerSetting | null {

@@ -1,6 +1,12 @@
 /** Creates an internal topic when a client first looks for its coordinator, as Kafka does. */
 import type { Coordination } from "../../controller/coordination/broker-facing-interface.js";
-import { defaultReplicationFactor, tooFewBrokers } from "../../controller/metadata/default-replication-factor.js";
+import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
+import { MIN_ISR, minIsrOrigin } from "../../controller/metadata/default-min-isr.js";
+import {
+  defaultReplicationFactor,
+  FULL_FACTOR,
+  tooFewBrokers,
+} from "../../controller/metadata/default-replication-factor.js";
 import { internalTopicSettings } from "../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { World } from "../../platform/world/world.js";
@@ -16,14 +22,13 @@ export interface InternalTopic {
   /** The impact to log while the topic is missing, such as "groups have no coordinator". */
   readonly consequence: string;
   readonly partitions: number;
-  readonly replicationFactor: number;
+  /** Read at each attempt, because the defaults depend on the number of brokers. */
+  readonly brokerSettings: SettingsReader<"number">;
   /** The broker setting that configures the replication factor. */
   readonly factorSetting: Parameters<typeof tooFewBrokers>[0]["setting"];
-  /** See default-replication-factor.ts. */
-  readonly brokersExpected: number;
   readonly segmentBytes: number;
-  /** `min.insync.replicas`, capped at the replication factor. Defaults to the cluster's setting. */
-  readonly minInSync?: number;
+  /** The broker setting that configures `min.insync.replicas`. Without one, the cluster's value applies. */
+  readonly minIsrSetting?: "share.coordinator.state.topic.min.isr" | "transaction.state.log.min.isr";
   /** The settings of a topic that the controller does not treat as internal. */
   readonly settings?: ReadonlyMap<string, string>;
 }
@@ -51,7 +56,7 @@ export class InternalTopicCreation {
   }
 
   async #create(): Promise<void> {
-    const { name, partitions, segmentBytes, minInSync, settings = internalTopicSettings(name) } = this.topic;
+    const { name, partitions, segmentBytes, settings = internalTopicSettings(name) } = this.topic;
     const replicationFactor = this.#factor;
     const configs = [
       ...[...settings].map(([name, value]) => ({ name, value })),
@@ -62,9 +67,7 @@ export class InternalTopicCreation {
         name: segmentBytes < SEGMENT_MIN_BYTES ? "internal.segment.bytes" : "segment.bytes",
         value: String(segmentBytes),
       },
-      ...(minInSync === undefined
-        ? []
-        : [{ name: "min.insync.replicas", value: String(Math.min(minInSync, replicationFactor)) }]),
+      ...this.#minIsrOverride(replicationFactor),
     ];
     const reply = await this.coordination.admin(
       {
@@ -91,9 +94,18 @@ export class InternalTopicCreation {
 
   get #factor(): number {
     return defaultReplicationFactor(this.coordination.image.brokers(), {
-      factor: this.topic.replicationFactor,
-      expected: this.topic.brokersExpected,
+      factor: this.topic.brokerSettings.number(this.topic.factorSetting),
+      expected: this.topic.brokerSettings.number("kontiki.brokers.expected"),
     });
+  }
+
+  #minIsrOverride(factor: number): readonly { readonly name: string; readonly value: string }[] {
+    const { brokerSettings, minIsrSetting } = this.topic;
+    if (minIsrSetting === undefined) return [];
+    const minIsr = Math.min(brokerSettings.number(minIsrSetting), factor);
+    // The default is 1 as well, but unlike an override, it rises when the topic gets a third replica.
+    const isDefault = minIsr === 1 && factor < FULL_FACTOR && minIsrOrigin(this.coordination.image) === "default";
+    return isDefault ? [] : [{ name: MIN_ISR, value: String(minIsr) }];
   }
 
   #explain(error: ErrorName, message: string | null): string {

@@ -108,11 +108,10 @@ export class TransactionCoordinator {
       contents: "transactions",
       consequence: "transaction coordinator is unavailable",
       partitions: settings.number("transaction.state.log.num.partitions"),
-      replicationFactor: settings.number("transaction.state.log.replication.factor"),
       factorSetting: "transaction.state.log.replication.factor",
-      brokersExpected: settings.number("kontiki.brokers.expected"),
+      brokerSettings: settings,
       segmentBytes: settings.number("transaction.state.log.segment.bytes"),
-      minInSync: settings.number("transaction.state.log.min.isr"),
+      minIsrSetting: "transaction.state.log.min.isr",
     });
     this.#features = new OnDemandFeatureUpgrade(world, coordination, "transactions");
     this.holds = new CommitHolds(world.clock);

@@ -14,6 +14,7 @@ import { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
 import { FeatureUpgrade } from "./lifecycle/feature-upgrade.js";
 import { LeaderRebalance, type RebalanceSettings } from "./lifecycle/leader-rebalance.js";
 import { LogComparisons } from "./lifecycle/log-comparisons.js";
+import { MinIsrUpdates } from "./lifecycle/min-isr-updates.js";
 import { BrokerSessionServer, type SessionHost, type SessionParts } from "./broker-session-server.js";
 import { ShutdownQueue, type StopFacts } from "./shutdown/shutdown-queue.js";
 
@@ -38,6 +39,7 @@ export class ActiveController {
   readonly lifecycle: BrokerLifecycle;
   /** Approves controlled shutdowns. */
   readonly stops: ShutdownQueue;
+  readonly minIsr: MinIsrUpdates;
   readonly #rebalance: LeaderRebalance;
   readonly #upgrade: FeatureUpgrade;
   readonly #comparisons: LogComparisons;
@@ -63,6 +65,7 @@ export class ActiveController {
       moving: () => lifecycle.inspect().fencing,
     });
     this.sessions = new BrokerSessionServer(world, { log, context, lifecycle, stops: this.stops, host, comparisons });
+    this.minIsr = new MinIsrUpdates(world, log, context);
     this.#rebalance = new LeaderRebalance(
       world,
       log,
@@ -78,6 +81,7 @@ export class ActiveController {
   begin(): void {
     this.lifecycle.begin();
     this.stops.begin();
+    this.minIsr.begin();
     this.#rebalance.begin();
     this.#upgrade.begin();
   }
@@ -86,6 +90,7 @@ export class ActiveController {
   end(): void {
     this.lifecycle.end();
     this.stops.end();
+    this.minIsr.end();
     this.#rebalance.end();
     this.#upgrade.end();
     this.#comparisons.end();

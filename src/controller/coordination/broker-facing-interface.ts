@@ -8,7 +8,7 @@
 import type { Epoch, NodeId, Uuid } from "../../platform/base/branded-id-types.js";
 import type { ElectionWait } from "../../platform/base/election-wait.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
-import type { ImageChanges, ListenerImage, MetadataImage } from "../metadata/image-interfaces.js";
+import type { ConfiguredDefaults, ImageChanges, ListenerImage, MetadataImage } from "../metadata/image-interfaces.js";
 import type { ReplicaCondition } from "../metadata/replica-disk-condition.js";
 import type { AdminCommand, AdminReply, Rejection } from "./admin-command-types.js";
 import type { ProducerIdBlock } from "./decide/producer-ids.js";
@@ -215,6 +215,7 @@ export interface BrokerRegistration {
    * The broker's heap size. It limits the broker's replica count, and the amount of state that other brokers accept.
    */
   readonly heapBytes?: number;
+  readonly configured?: ConfiguredDefaults;
   /** Whether the broker has `remote.log.storage.url`. */
   readonly hasBucket?: boolean;
   /** Whether the broker's static configuration cordons it, which excludes it from new partitions. */

@@ -362,6 +362,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
               max: FEATURE_LEVEL,
               acceptsIsr: true,
               ...(this.#broker.hasBucket === true && { hasBucket: true }),
+              ...(this.#broker.configured && { configured: this.#broker.configured }),
             },
           });
     const applied = this.image.position;

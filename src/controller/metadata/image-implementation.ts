@@ -12,7 +12,7 @@ export interface BrokerState extends BrokerImage {
   /** The secret from which session tokens are derived (session-token.ts). Never logged. */
   readonly secret: string;
   /** A controller on 0.6.0 stores this object unchanged, but drops fields next to it that it does not know. */
-  readonly features: {
+  readonly features: BrokerImage["features"] & {
     readonly min: number;
     readonly max: number;
     readonly hasBucket?: true;

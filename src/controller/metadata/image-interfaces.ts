@@ -86,6 +86,14 @@ export function replicationFactor({ replicas, adding }: Pick<PartitionImage, "re
   return replicas.length - adding.length;
 }
 
+/** The values in a node's configuration that concern the whole cluster. A broker sends them when it registers. */
+export interface ConfiguredDefaults {
+  readonly minIsr?: number;
+  readonly replicationFactor?: number;
+  readonly offsetsFactor?: number;
+  readonly brokersExpected?: number;
+}
+
 export interface BrokerImage {
   readonly id: NodeId;
   readonly epoch: bigint; // broker epoch: position of its registration
@@ -122,6 +130,8 @@ export interface BrokerImage {
   readonly patienceMs?: number;
   /** The broker's usable heap. Absent if the broker, or the controller that registered it, runs an older build. */
   readonly heapBytes?: number;
+  /** A controller of version 0.6.0 stores this object unchanged. Its brokers send no `configured`. */
+  readonly features?: { readonly configured?: ConfiguredDefaults };
   /** The broker has `remote.log.storage.url`. */
   readonly hasBucket?: true;
   /** The broker has registered after a takeover of Kafka, but has never been unfenced. Older builds ignore this. */

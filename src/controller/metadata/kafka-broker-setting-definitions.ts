@@ -1,6 +1,9 @@
 /**
- * All settings of an Apache Kafka 4.4 broker and its authorizer. Three defaults differ deliberately. The broker session
- * timeout is 3 s instead of 9 s, with a heartbeat every 500 ms. A follower's fetch waits 2 s instead of 500 ms, because
+ * All settings of an Apache Kafka 4.4 broker and its authorizer. Some defaults differ deliberately. Topics are
+ * replicated (default-replication-factor.ts), and each cluster stores a min.insync.replicas that replaces the 1 below
+ * (default-min-isr.ts).
+ *
+ * The broker session timeout is 3 s instead of 9 s, with a heartbeat every 500 ms. A follower's fetch waits 2 s instead of 500 ms, because
  * updates are sent immediately anyway, and empty fetches are most of an idle cluster's work.
  */
 import type { BrokerSetting } from "./setting-layers.js";
@@ -54,7 +57,7 @@ const TABLE = [
   { name: "controller.socket.timeout.ms", type: "int", default: "30000", update: "read-only", use: "none" },
   { name: "cordoned.log.dirs", type: "list", default: "", update: "per-broker", use: "applied" },
   { name: "create.topic.policy.class.name", type: "class", default: null, update: "read-only", use: "guard" },
-  { name: "default.replication.factor", type: "int", default: "1", update: "read-only", use: "applied" },
+  { name: "default.replication.factor", type: "int", default: "3", update: "read-only", use: "applied" },
   { name: "delegation.token.expiry.check.interval.ms", type: "long", default: "3600000", update: "read-only", use: "none", min: 1 },
   { name: "delegation.token.expiry.time.ms", type: "long", default: "86400000", update: "read-only", use: "none", min: 1 },
   { name: "delegation.token.max.lifetime.ms", type: "long", default: "604800000", update: "read-only", use: "none", min: 1 },

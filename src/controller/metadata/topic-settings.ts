@@ -1,4 +1,5 @@
 /** All topic settings (Apache Kafka 4.4 and Kontiki's own), with their broker synonyms. */
+import { hasReducedMinIsr, MIN_ISR } from "./default-min-isr.js";
 import type { MetadataImage } from "./image-interfaces.js";
 import {
   brokerLayers,
@@ -105,6 +106,8 @@ export function topicSettingValues(
   setting: TopicSetting,
   defaults: BrokerDefaults,
 ): readonly SettingValue[] {
+  if (setting.name === MIN_ISR && hasReducedMinIsr(image, topic))
+    return [{ name: MIN_ISR, value: "1", source: "default" }];
   const own = image.config("topic", topic).get(setting.name);
   // Some builds auto-created internal topics without their settings, so retention would delete committed offsets.
   const needed = internalTopicSettings(topic).get(setting.name);
@@ -184,13 +187,20 @@ export function effectiveTopicSettings(
   return new EffectiveTopicSettings(values);
 }
 
-/** The effective min.insync.replicas, capped at the replication factor as in Kafka. */
+/**
+ * The effective min.insync.replicas, capped at the replication factor as in Kafka. It depends only on the stored
+ * settings, so that all nodes and versions agree on it (default-min-isr.ts).
+ */
 export function effectiveMinIsr(
   image: MetadataImage,
   topic: string,
   replicationFactor: number,
   defaults: BrokerDefaults,
 ): number {
-  const text = topicSettingText(image, topic, "min.insync.replicas", defaults);
+  const inherited = () =>
+    brokerLayers(image, defaults)
+      .map((layer) => layer.value(MIN_ISR))
+      .find((value) => value != null);
+  const text = image.config("topic", topic).get(MIN_ISR) ?? inherited();
   return Math.min(Number(text ?? "1"), replicationFactor);
 }

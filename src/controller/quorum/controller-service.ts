@@ -3,7 +3,6 @@
  */
 import type { NodeId } from "../../platform/base/branded-id-types.js";
 import { ActiveController, logTopics } from "../coordination/active-controller.js";
-import { MIN_ISR } from "../coordination/decide/configs.js";
 import { decideContext, type ControllerBuild, type OwnSettings } from "../coordination/decide/context.js";
 import { bootstrapRecords } from "../coordination/decide/bootstrap-records.js";
 import { FailureDetector } from "../coordination/failure-detector/failure-detector.js";
@@ -151,22 +150,11 @@ export class ControllerService {
       this.world.logger.info({ event: "controller-elected", term }, "became active controller");
       this.#controller.begin();
       this.#detector.begin(this.#quorum?.earlierRenewalMs());
-      this.#warnOfMinIsr();
     } else {
       this.#detector.end();
       this.world.logger.info({ event: "controller-resigned", term, leader, cause }, "no longer the active controller");
       this.#controller.end();
     }
-  }
-
-  #warnOfMinIsr(): void {
-    const inForce = this.machine.image.config("broker", "").get(MIN_ISR);
-    const given = this.settings.explicit(MIN_ISR);
-    if (given !== null && inForce !== undefined && inForce !== given)
-      this.world.logger.warn(
-        { inForce, given },
-        "min.insync.replicas in this node's configuration file is overridden: to change it, run kontiki brokers alter --config min.insync.replicas=N",
-      );
   }
 
   /**
@@ -196,6 +184,7 @@ export class ControllerService {
     if (before !== null) this.#events.onApplied({ before, after: image, changes, absences });
     if (!this.activeStats.active) return;
     this.activeStats.applied(image);
+    this.#controller.minIsr.onApplied(image, changes);
     logTopics(this.world.logger, image, changes);
   }
 }

@@ -2,6 +2,7 @@
  * Adds defaults for the container image's default command, which without any settings runs a single node. Explicit
  * settings are never changed.
  */
+import { FACTOR_SETTINGS } from "../../controller/metadata/default-replication-factor.js";
 import { listOf } from "../../controller/metadata/parse-setting-value.js";
 import { SettingsError } from "../settings.js";
 
@@ -11,7 +12,6 @@ export type Values = Map<string, string>;
 const MAP = "listener.security.protocol.map";
 const VOTERS = "controller.quorum.voters";
 const CONTROLLERS = "controller.listener.names";
-const INTERNAL_FACTORS = ["offsets.topic.replication.factor", "transaction.state.log.replication.factor"] as const;
 
 /** The volume mount points of other Kafka images, each with the corresponding data directory. */
 const DATA_DIRECTORIES: readonly (readonly [mount: string, data: string])[] = [
@@ -44,14 +44,9 @@ export function addDefaults(values: Values, environment: Environment): void {
   fill("kontiki.advertise.dialled", "true");
   if (values.has("zookeeper.connect") && !values.has("process.roles")) fill("kontiki.coordination", "zookeeper");
   const hasZooKeeper = values.get("kontiki.coordination")?.trim().toLowerCase() === "zookeeper";
-  const isAlone = hasZooKeeper ? !hasId || !expectsThree(environment) : addQuorum(values);
-  const hasSeveral = ["kontiki.quorum.size", "default.replication.factor"].some((one) => Number(values.get(one)) > 2);
-  // Other brokers may join later, and internal topics then get a replica on each, up to three.
-  if (isAlone && !hasSeveral) for (const factor of INTERNAL_FACTORS) fill(factor, "1");
-  else if (!hasZooKeeper && !hasSeveral && isOnlyVoter(values) && !asksForReplicas(values))
-    fill("kontiki.brokers.expected", "1");
-  if (values.get("transaction.state.log.replication.factor")?.trim() === "1")
-    fill("transaction.state.log.min.isr", "1");
+  if (!hasZooKeeper) addQuorum(values);
+  // ZooKeeper mode has no voters from which to infer the number of brokers.
+  else if ((!hasId || !expectsThree(environment)) && !asksForReplicas(values)) fill("kontiki.brokers.expected", "1");
 }
 
 /** Fails instead of guessing between two volumes, because the wrong choice would look like data loss. */
@@ -84,9 +79,8 @@ function addClientListeners(values: Values, environment: Environment): void {
 /**
  * Adds a loopback-only single-node quorum, unless a quorum or controller listener is configured. A node with an
  * explicit controller listener may have peers, so it must list the voters.
- * @returns whether the quorum was added
  */
-function addQuorum(values: Values): boolean {
+function addQuorum(values: Values): void {
   if (!values.has("process.roles")) values.set("process.roles", "broker,controller");
   if (!values.has(CONTROLLERS)) values.set(CONTROLLERS, "CONTROLLER");
   const name = listOf(values.get(CONTROLLERS) ?? "")[0] ?? "";
@@ -96,27 +90,20 @@ function addQuorum(values: Values): boolean {
   const hasQuorum = [VOTERS, "controller.quorum.bootstrap.servers", "kontiki.quorum.size"].some((one) =>
     values.has(one),
   );
-  if (hasQuorum || isNamed(listeners) || !rolesOf(values).includes("controller")) return false;
+  if (hasQuorum || isNamed(listeners) || !rolesOf(values).includes("controller")) return;
   let port = 9093;
   while (listeners.some((one) => one.endsWith(`:${port}`))) port++;
   values.set("listeners", [...listeners, `${name}://127.0.0.1:${port}`].join(","));
   values.set(VOTERS, `${(values.get("node.id") ?? values.get("broker.id") ?? "").trim()}@127.0.0.1:${port}`);
   const protocols = listOf(values.get(MAP) ?? "");
   if (values.has(MAP) && !isNamed(protocols)) values.set(MAP, [...protocols, `${name}:PLAINTEXT`].join(","));
-  return true;
 }
 
 const rolesOf = (values: Values) => listOf(values.get("process.roles") ?? "");
 
-const asksForReplicas = (values: Values) =>
-  [...INTERNAL_FACTORS, "default.replication.factor"].some((one) => Number(values.get(one)) > 1);
+const asksForReplicas = (values: Values) => FACTOR_SETTINGS.some((one) => Number(values.get(one)) > 1);
 
-function isOnlyVoter(values: Values): boolean {
-  const voters = listOf(values.get(VOTERS) ?? values.get("controller.quorum.bootstrap.servers") ?? "");
-  return voters.length === 1 && rolesOf(values).length === 2;
-}
-
-/** Whether internal topics default to three replicas. Bitnami's and wurstmeister's images default to one. */
+/** Whether the variables are of an image that assumes three brokers. Bitnami's and wurstmeister's assume one. */
 function expectsThree(environment: Environment): boolean {
   return !Object.keys(environment).some((name) => /^KAFKA_(CFG_|ADVERTISED_HOST_NAME$|CREATE_TOPICS$)/.test(name));
 }

@@ -45,7 +45,7 @@ import {
 } from "./unhealthy-partition-causes.js";
 import type { Layout, Placement, TopicLayout } from "./partition-layout.js";
 import { memoryNotes, memoryPressures, memoryProblems } from "./memory-budget-warnings.js";
-import { overriddenCaveats, overriddenNotes, overriddenSettings } from "./overridden-settings.js";
+import { overriddenNotes, overriddenSettings } from "./overridden-settings.js";
 import { leftoverThrottleNotes, leftoverThrottles } from "./leftover-throttles.js";
 import { leaderSkew, leaderSkewNote } from "./leader-skew.js";
 import {
@@ -305,7 +305,6 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...(settings.isRestricted
       ? ["the quorum, disks and certificates were not checked (this requires Describe on the cluster)"]
       : []),
-    ...overriddenCaveats(overridden),
     ...certificateCaveats(certificates),
   ];
   const but = caveats.length === 0 ? "" : `, but ${caveats.join(" and ")}`;

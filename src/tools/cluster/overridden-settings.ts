@@ -41,20 +41,11 @@ export function overriddenSettings(broker: number, configs: readonly Config[]): 
 export function overriddenNotes(overridden: readonly OverriddenSetting[], { offer }: Adviser): readonly string[] {
   return sharedLines(
     overridden.map(({ broker: id, name, value, scope, fileName, fileValue }) => {
-      // As in Kafka, the cluster-wide min.insync.replicas cannot be removed.
-      const change = name === MIN_ISR ? `--config ${name}=${quoted(fileValue)}` : `--remove-config ${quoted(name)}`;
-      const command = offer(`kontiki brokers alter ${scope === "broker" ? `--broker ${id} ` : ""}${change}`);
+      const command = offer(
+        `kontiki brokers alter ${scope === "broker" ? `--broker ${id} ` : ""}--remove-config ${quoted(name)}`,
+      );
       const text = `${fileName}=${fileValue} in the configuration file has no effect, because the cluster stores ${name}=${value}. Run ${command}, or correct the file`;
       return { id, text };
     }),
   );
-}
-
-/**
- * Warns if the cluster-wide min.insync.replicas is below the configured value. It is stored automatically at the first
- * start, so operators do not expect the override.
- */
-export function overriddenCaveats(overridden: readonly OverriddenSetting[]): readonly string[] {
-  const lower = overridden.find(({ name, value, fileValue }) => name === MIN_ISR && Number(value) < Number(fileValue));
-  return lower === undefined ? [] : [`${MIN_ISR} is ${lower.value} instead of the configured ${lower.fileValue}`];
 }

@@ -114,7 +114,8 @@ function defaults(facts: ProductionFacts, { offer }: Adviser) {
     ...pending.flatMap(({ minIsr }) => (minIsr === null ? [] : [[minIsr, IN_SYNC_MIN] as const])),
   ];
   const ofBrokers = onBrokers(facts, "failed", (setting) => [
-    ...minimums.map(
+    // With fewer brokers, these default to less, and rise when brokers are added.
+    ...(brokers.length < REPLICAS_MIN ? [] : minimums).map(
       ([name, min]) => Number(setting(name) ?? min) < min && `${name} is ${setting(name)}. Set it to ${min} ${RESTART}`,
     ),
     Number(setting(MIN_ISR)) < IN_SYNC_MIN &&
@@ -147,7 +148,13 @@ function topics(facts: ProductionFacts, adviser: Adviser) {
   const setMinIsr = topicRemedy(`${MIN_ISR}=${IN_SYNC_MIN}`, adviser);
   return [
     ...onTopics(facts, "failed", ({ replicas }) => replicas < REPLICAS_MIN, "fewer than three replicas", move),
-    ...onTopics(facts, "failed", (topic) => minIsr(topic) < IN_SYNC_MIN, `${MIN_ISR} is 1`, setMinIsr),
+    ...onTopics(
+      facts,
+      "failed",
+      (topic) => topic.replicas >= REPLICAS_MIN && minIsr(topic) < IN_SYNC_MIN,
+      `${MIN_ISR} is 1`,
+      setMinIsr,
+    ),
     ...onTopics(
       facts,
       "warning",

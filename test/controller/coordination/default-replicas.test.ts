@@ -46,6 +46,54 @@ test("without kontiki.brokers.expected, the default replication factor applies a
   expect(replicas(model, "t")).toBe(TOO_FEW);
 });
 
+const THREE_VOTERS = { "controller.quorum.voters": "1@a:1,2@b:1,3@c:1" };
+const DEDICATED = { "controller.quorum.voters": "7@a:1,8@b:1,9@c:1" };
+const ZOOKEEPER = { "kontiki.coordination": "zookeeper" };
+const OFFSETS = "offsets.topic.replication.factor";
+
+test.each([
+  ["a single node", { "controller.quorum.voters": "1@a:1" }, [1, 2, 3, 3]],
+  ["a single node without a list of voters", {}, [1, 2, 3, 3]],
+  ["one voter with replicated offsets", { "controller.quorum.voters": "1@a:1", [OFFSETS]: "3" }, [null, null, 3, 3]],
+  ["three voters", THREE_VOTERS, [null, null, 3, 3]],
+  ["three numbered voters", { "kontiki.quorum.size": "3" }, [null, null, 3, 3]],
+  ["three voters with unreplicated offsets", { ...THREE_VOTERS, [OFFSETS]: "1" }, [null, null, 3, 3]],
+  ["three voters for two brokers", { ...THREE_VOTERS, [OFFSETS]: "2" }, [null, 2, 3, 3]],
+  ["dedicated controllers", DEDICATED, [null, null, 3, 3]],
+  ["one dedicated controller", { "controller.quorum.voters": "7@a:1" }, [null, null, 3, 3]],
+  ["dedicated controllers for two brokers", { ...DEDICATED, "kontiki.brokers.expected": "2" }, [null, 2, 3, 3]],
+  ["ZooKeeper", ZOOKEEPER, [null, null, 3, 3]],
+  ["ZooKeeper with unreplicated offsets", { ...ZOOKEEPER, [OFFSETS]: "1" }, [1, 2, 3, 3]],
+  ["a configured factor of 1", { ...THREE_VOTERS, "default.replication.factor": "1" }, [1, 1, 1, 1]],
+])("the default replication factor as four brokers register: %s", (_, settings, factors) => {
+  const model = new Model(settings);
+  const seen = [1, 2, 3, 4].map((id) => {
+    model.up(id);
+    return replicas(model, `t${id}`);
+  });
+  expect(seen).toEqual(factors.map((factor) => factor ?? TOO_FEW));
+});
+
+test.each([
+  [{ offsetsFactor: 1 }, 1],
+  [{ brokersExpected: 1 }, 1],
+  [{ replicationFactor: 1 }, 1],
+  [{}, TOO_FEW],
+])("a dedicated controller without settings uses the broker's %j", (configured, factor) => {
+  const model = new Model(DEDICATED);
+  model.register(1, { configured });
+  model.unfence(1);
+  expect(replicas(model, "t")).toBe(factor);
+});
+
+test("a topic that is created while one of three brokers is down has three replicas, two of them in sync", () => {
+  const model = new Model(THREE_VOTERS);
+  model.up(1, 2, 3);
+  model.fence(3);
+  expect(replicas(model, "t")).toBe(3);
+  expect(model.image.topic("t")?.partition(0)?.isr.toSorted()).toEqual([1, 2]);
+});
+
 /** Broker 21 is in rack 2. */
 const rackOf = (id: number) => String(Math.floor(id / 10));
 

@@ -13,6 +13,7 @@ import {
 import type { ControllerBuild, DecideContext, Decision } from "../../../src/controller/coordination/decide/context.js";
 import { START, type Cursor } from "../../../src/controller/coordination/decide/partition-change.js";
 import { ClusterImage } from "../../../src/controller/metadata/image-implementation.js";
+import type { ConfiguredDefaults } from "../../../src/controller/metadata/image-interfaces.js";
 import {
   decodeBatch,
   encodeBatch,
@@ -81,6 +82,7 @@ export class Model {
       /** The newest feature level that the broker's build supports. */
       readonly reads?: number;
       readonly previousBrokerEpoch?: bigint;
+      readonly configured?: ConfiguredDefaults;
     } = {},
   ): Registering {
     return {
@@ -94,7 +96,12 @@ export class Model {
       previousBrokerEpoch: options.previousBrokerEpoch ?? -1n,
       cleanShutdown: false,
       clusterId: "c",
-      features: { min: 1, max: options.reads ?? FEATURE_LEVEL, acceptsIsr: true },
+      features: {
+        min: 1,
+        max: options.reads ?? FEATURE_LEVEL,
+        acceptsIsr: true,
+        ...(options.configured && { configured: options.configured }),
+      },
       lost: options.lost ?? [],
       ...(options.patienceMs === undefined ? {} : { patienceMs: options.patienceMs }),
     };

@@ -76,7 +76,7 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
   const asBefore = ({ settings, nodeSecurity }, { SASL_PLAINTEXT: clients, REPLICATION: between, ...others }, pod) => ({
     "records are kept for ever": settings.text("log.retention.hours") === "-1",
     "a continued line is whole": settings.text("log.cleanup.policy") === "compact,delete",
-    "Kafka's default of min.insync.replicas": settings.text("min.insync.replicas") === "1",
+    "min.insync.replicas is left to the takeover": !settings.has("min.insync.replicas"),
     "the same passwords": ["user1", "shop"].every(
       (user) => clients.security.sasl.plainUsers.get(user) === PASSWORDS[user],
     ),

@@ -212,7 +212,7 @@ function kafkaSettings(): string {
   );
   return table(
     ["Setting", "Default", "Update mode"],
-    rows.map((one) => [`\`${one.name}\``, given(one.default), one.update]),
+    rows.map((one) => [`\`${one.name}\``, shownDefault(one), one.update]),
   );
 }
 
@@ -236,7 +236,7 @@ function topicSettings(): string {
     ["Setting", "Default", "Broker default setting"],
     rows.map((one) => [
       `\`${one.name}\``,
-      given(one.default),
+      shownDefault(one),
       one.synonyms.map(({ name }) => `\`${name}\``).join(", ") || "none",
     ]),
   );
@@ -303,4 +303,10 @@ function wrapped(text: string, first = "", next = ""): string {
 
 function wholeFile(language: string, path: string): Part {
   return () => ["```" + language, read(path).trimEnd(), "```"].join("\n");
+}
+
+/** The replication defaults depend on the size of the cluster or the topic. */
+function shownDefault(setting: { readonly name: string; readonly default: string | null }): string {
+  if (setting.name.endsWith(".replication.factor")) return "up to 3";
+  return /^min\.insync\.replicas$|\.min\.isr$/.test(setting.name) ? "2, or 1" : given(setting.default);
 }

@@ -291,12 +291,12 @@ describe("restore", () => {
 
   test("a restore keeps a cluster-wide setting that differs from the backup, and reports both values", async () => {
     const { source, store } = await stage();
-    await configure(source, "broker", { "min.insync.replicas": "2" });
+    await configure(source, "broker", { "min.insync.replicas": "3" });
     await backedUp(source, store);
     const target = await emptyCluster();
     const { text } = await restored(target, store);
-    expect(text).toContain("this cluster keeps min.insync.replicas=1, but the backup has 2");
-    expect(text).toContain(`"kontiki brokers alter --config 'min.insync.replicas=2'"`);
+    expect(text).toContain("this cluster keeps min.insync.replicas=2, but the backup has 3");
+    expect(text).toContain(`"kontiki brokers alter --config 'min.insync.replicas=3'"`);
     expect(text.match(/this cluster keeps/g)).toHaveLength(1);
   });
 });

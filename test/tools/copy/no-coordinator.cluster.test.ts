@@ -16,7 +16,8 @@ import { backedUp, commitAt, emptyCluster, offsetsIn, silentLine, stage } from "
 import { copied, disguise, refusalOf } from "./stage.js";
 
 const CAUSE = "offsets.topic.replication.factor is 3, but only 1 broker is alive";
-const oneNode = () => emptyCluster({ nodes: 1, settings: { "offsets.topic.replication.factor": 3 } });
+const oneNode = () =>
+  emptyCluster({ nodes: 1, settings: { "offsets.topic.replication.factor": 3, "default.replication.factor": 1 } });
 
 async function withGroup() {
   const { source, store, send } = await stage({ nodes: 1 });

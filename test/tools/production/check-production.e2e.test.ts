@@ -67,6 +67,7 @@ beforeAll(async () => {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "auto.create.topics.enable": "false",
     "log.retention.hours": "48",
+    "min.insync.replicas": "2",
   };
   cluster = await ProcessCluster.start(4, settings, "raft", (id, { controllerPorts }) => ({
     "ssl.keystore.location": issue(id),
@@ -88,7 +89,7 @@ test("the printed remedies bring a cluster to exit code 0", async () => {
   await run("brokers", "alter", "--config", "min.insync.replicas=1", "--config", "log.retention.ms=3d");
   await run("topics", "create", "orders", "--replicas", "1", "--config", "unclean.leader.election.enable=true");
   const status = await as("admin", "status");
-  expect(status.stdout).toContain("but min.insync.replicas is 1 instead of the configured 2");
+  expect(status.stdout).toContain("min.insync.replicas=2 in the configuration file has no effect");
   expect(status.stdout).toContain("log.retention.hours=48 in the configuration file has no effect");
 
   const { code, results, texts } = await production();

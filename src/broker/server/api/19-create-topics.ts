@@ -12,14 +12,20 @@ import { NO_UUID, type NodeId } from "../../../platform/base/branded-id-types.js
 import type { AdminResult } from "../../../controller/coordination/admin-command-types.js";
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
 import type { Outcome } from "../admin-handler-helpers.js";
+import type { BrokerServices } from "../api-handler-dependencies.js";
 import { handler } from "../api-handler-wrapper.js";
 import { CONFIG_SOURCE } from "../config-codes.js";
 import { alterTopics } from "./create-topics-partitions-helpers.js";
+
+const FIRST_BROKERS_MS = 10_000;
+const POLL_MS = 100;
 
 export const createTopics = handler("CreateTopics", async (services, request, context) => {
   const { validateOnly } = request;
   const defaultPartitions = services.settings.number("num.partitions");
   const mayCreateAll = context.could("create", "cluster");
+  if (!validateOnly && request.topics.some((one) => one.replicationFactor === -1 && one.assignments.length === 0))
+    await awaitFirstBrokers(services, Math.min(FIRST_BROKERS_MS, request.timeoutMs / 2));
   const { results, rejected, sharedConfigs } = await alterTopics(services, context, request, {
     isAllowed: (name) => mayCreateAll || context.may("create", "topic", name),
     strictSince: 6,
@@ -49,6 +55,15 @@ export const createTopics = handler("CreateTopics", async (services, request, co
   }));
   return { body: { topics: [...decided, ...rejected] } };
 });
+
+/** The nodes of a new cluster start within moments of each other, and clients do not retry this request's error. */
+async function awaitFirstBrokers({ world, coordination, settings }: BrokerServices, waitMs: number): Promise<void> {
+  const isWaiting = () => {
+    const [factor] = settings.layers("default.replication.factor");
+    return factor?.source === "default" && coordination.image.brokers().length < Number(factor.value);
+  };
+  for (let waitedMs = 0; waitedMs < waitMs && isWaiting(); waitedMs += POLL_MS) await world.clock.sleep(POLL_MS);
+}
 
 /** Omits the partition count and replication factor, which default to -1. */
 const HIDDEN = { topicConfigErrorCode: errorCode("TOPIC_AUTHORIZATION_FAILED") };

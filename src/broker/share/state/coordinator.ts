@@ -87,11 +87,10 @@ export class ShareCoordinator {
       contents: "share group state",
       consequence: "share coordinator is unavailable",
       partitions: settings.number("share.coordinator.state.topic.num.partitions"),
-      replicationFactor: settings.number("share.coordinator.state.topic.replication.factor"),
       factorSetting: "share.coordinator.state.topic.replication.factor",
-      brokersExpected: settings.number("kontiki.brokers.expected"),
+      brokerSettings: settings,
       segmentBytes,
-      minInSync: settings.number("share.coordinator.state.topic.min.isr"),
+      minIsrSetting: "share.coordinator.state.topic.min.isr",
     });
     this.#observe(world.meter);
     coordination.onImage((_image, _previous, { topicsDeleted }) => {

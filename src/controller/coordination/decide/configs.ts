@@ -14,6 +14,7 @@ import { droppedText } from "../../metadata/removed-kafka-settings.js";
 import { clientMetricsSetting } from "../../metadata/client-metrics-settings.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { CORDONED } from "../../metadata/cordon.js";
+import { MIN_ISR } from "../../metadata/default-min-isr.js";
 import {
   groupSetting,
   groupSettingsConflict,
@@ -35,11 +36,12 @@ import {
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../../platform/base/stable-error-message-phrases.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
+import { derivedMinIsr, originRecord } from "./min-isr.js";
 import { changed, changeEach, elected } from "./partition-change.js";
 import { finishedRecords } from "./reassign.js";
 import { cleanupDefaultConflict, tierRecords } from "./tier-settings.js";
 
-export const MIN_ISR = "min.insync.replicas";
+export { MIN_ISR };
 const UNCLEAN = "unclean.leader.election.enable";
 const SCHEMA_DEMANDS = ["confluent.key.schema.validation", "confluent.value.schema.validation"] as const;
 const TAKES_LETTERS = "errors.deadletterqueue.group.enable";
@@ -70,8 +72,11 @@ export function decideConfigs(
         ? decideOne(image, resource, context)
         : reject("Each resource must appear at most once.");
     if (!decision.ok) return { error: decision.error, message: decision.message, name };
-    const changes = type === "broker" && name === "" ? keptFromTheFirst(decision.changes, context) : decision.changes;
+    const isCluster = type === "broker" && name === "";
+    const changes = isCluster ? keptFromTheFirst(image, decision.changes, context) : decision.changes;
     const made: MetadataRecord[] = changes.length === 0 ? [] : [{ kind: "config-changed", type, name, changes }];
+    const minIsr = isCluster ? decision.changes.find((one) => one.name === MIN_ISR) : undefined;
+    if (minIsr !== undefined) made.push(originRecord(image, minIsr.value !== null, context));
     const next = replayed(now, made);
     const conflict = conflictIn(next, resource, changes, context);
     if (conflict !== null) return { error: "INVALID_CONFIG", message: conflict, name };
@@ -104,19 +109,18 @@ function replayed(image: ClusterImage, records: readonly MetadataRecord[]): Clus
 /**
  * The cluster-wide settings that are written at bootstrap and are never removed.
  *
- * - min.insync.replicas: the controller and the leaders must use the same value. Otherwise the controller could
- *   consider a replica eligible that the leader no longer waits for (KIP-966).
+ * - min.insync.replicas: the controller and the leaders must use the same value (metadata/default-min-isr.ts).
  * - kontiki.plain.stored.users: its absence identifies an older cluster, which keeps its SASL/PLAIN behaviour.
  */
-export function firstSettings(context: Pick<DecideContext, "setting">): ReadonlyMap<string, string> {
+export function firstSettings(minIsr: string): ReadonlyMap<string, string> {
   return new Map([
-    [MIN_ISR, context.setting(MIN_ISR) ?? "1"],
+    [MIN_ISR, minIsr],
     [PLAIN_STORED, "false"],
   ]);
 }
 
-function keptFromTheFirst(changes: readonly Change[], context: DecideContext): readonly Change[] {
-  const first = firstSettings(context);
+function keptFromTheFirst(image: ClusterImage, changes: readonly Change[], context: DecideContext): readonly Change[] {
+  const first = firstSettings(derivedMinIsr(image, context).value);
   return changes
     .filter(({ name }) => name !== UNDER_PRESSURE_DEFAULT) // AlterConfigs would remove this setting by omitting it
     .map((one) => (one.value === null ? { ...one, value: first.get(one.name) ?? null } : one));
@@ -127,7 +131,7 @@ function keptFromTheFirst(changes: readonly Change[], context: DecideContext): r
  * unclean.leader.election.enable: the ELR is cleared if the ISR is large enough, and newly eligible leaders are
  * elected.
  */
-function consequences(
+export function consequences(
   image: ClusterImage,
   records: readonly MetadataRecord[],
   context: DecideContext,

@@ -6,7 +6,14 @@ import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/b
 import type { AdminReply, AdminResult, CommandOf, MorePartitions, NewTopic } from "../admin-command-types.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { isCordoned } from "../../metadata/cordon.js";
-import { defaultReplicationFactor, tooFewBrokers } from "../../metadata/default-replication-factor.js";
+import { hasReducedMinIsr, MIN_ISR } from "../../metadata/default-min-isr.js";
+import {
+  brokersNotRegistered,
+  builtInFactor,
+  defaultReplicationFactor,
+  highestConfigured,
+  tooFewBrokers,
+} from "../../metadata/default-replication-factor.js";
 import { REPLICAS_MAX, type PartitionState } from "../../metadata/packed-partition-table.js";
 import { rackCount } from "../../../platform/base/rack-spread.js";
 import { replay } from "../../metadata/replay.js";
@@ -25,6 +32,7 @@ import { TOPIC_SETTINGS, topicSettingText, isTopicSettingName } from "../../meta
 import { checkAssignment, placeWithFenced, AdminItemError } from "./placement.js";
 import { ReplicaCapacity } from "./replica-capacity.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
+import { topicMinIsrRecords } from "./min-isr.js";
 import { tierRecords } from "./tier-settings.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 
@@ -53,7 +61,8 @@ export function decideCreateTopics(
   const fold = (name: string) => foldedTopicName(name, context.ignoresCase);
   const taken = takenNames(image, names, context.ignoresCase === true);
   const capacity = new ReplicaCapacity(image, command.stateBytes);
-  let inherited: ShownConfigs | null = null;
+  // Keyed by `hasReducedMinIsr`. The reply carries the first entry once, instead of in each result.
+  const inherited = new Map<boolean, ShownConfigs>();
   const results = command.topics.map((topic): AdminResult => {
     try {
       if (repeated.has(topic.name))
@@ -69,12 +78,18 @@ export function decideCreateTopics(
       if (typeof tier === "string") throw new AdminItemError("INVALID_CONFIG", tier);
       if (!isInternalTopic(topic.name)) capacity.reserve(made.rows);
       left -= made.rows.length;
+      const created = next.topicById(made.topicId);
+      const derived = [...tier, ...(created === null ? [] : topicMinIsrRecords(next, created))];
+      const after = derived.length === 0 ? next : replay(next, derived, next.position + 1n);
       if (!command.validateOnly) {
-        records.push(...made.records, ...tier);
-        now = tier.length === 0 ? next : replay(next, tier, next.position + 1n);
+        records.push(...made.records, ...derived);
+        now = after;
       }
       taken.set(fold(topic.name), topic.name);
-      const configs = shownConfigs(next, topic.name, (inherited ??= inheritedConfigs(next, context)), context);
+      const isReduced = hasReducedMinIsr(after, topic.name);
+      const base = inherited.get(isReduced) ?? inheritedConfigs(next, isReduced, context);
+      inherited.set(isReduced, base);
+      const configs = shownConfigs(next, topic.name, base, context);
       return {
         error: "NONE",
         message: null,
@@ -82,14 +97,15 @@ export function decideCreateTopics(
         topicId: command.validateOnly ? NO_UUID : made.topicId,
         partitionCount: made.rows.length,
         replicationFactor: made.rows[0]?.replicas.length ?? 0,
-        ...(command.sharesConfigs === true && configs === inherited ? {} : { configs }),
+        ...(command.sharesConfigs === true && configs === inherited.values().next().value ? {} : { configs }),
       };
     } catch (error) {
       if (!(error instanceof AdminItemError)) throw error;
       return { error: error.error, message: error.message, name: topic.name };
     }
   });
-  const shared = command.sharesConfigs === true && inherited !== null ? { sharedConfigs: inherited } : {};
+  const [sharedConfigs] = inherited.values();
+  const shared = command.sharesConfigs === true && sharedConfigs !== undefined ? { sharedConfigs } : {};
   return { records, reply: { error: null, message: null, results, ...shared }, partitions: partitionsMax - left };
 }
 
@@ -189,10 +205,21 @@ function automatic(
   );
 }
 
-function defaultFactor(image: ClusterImage, context: DecideContext): number {
-  const factor = Number(clusterSetting(image, "default.replication.factor", context));
-  const expected = Number(context.setting("kontiki.brokers.expected"));
-  return defaultReplicationFactor(image.brokers(), { factor, expected });
+/** Dedicated controllers often lack the brokers' topic defaults, so those apply if this controller has none. */
+function defaultFactor(image: ClusterImage, { defaults }: DecideContext): number {
+  const name = "default.replication.factor";
+  const brokers = image.brokers();
+  const given =
+    image.config("broker", "").get(name) ?? defaults.given(name) ?? highestConfigured(brokers, "replicationFactor");
+  if (given !== null)
+    return defaultReplicationFactor(brokers, {
+      factor: Number(given),
+      expected: Number(defaults.given("kontiki.brokers.expected")),
+    });
+  const factor = builtInFactor(brokers, defaults);
+  if (brokers.length > 0 && factor > brokers.length)
+    throw new AdminItemError("INVALID_REPLICATION_FACTOR", brokersNotRegistered(factor, brokers.length));
+  return factor;
 }
 
 /** Replicas on fenced brokers are not in the ISR until they have caught up. Cordoned brokers get none. */
@@ -257,9 +284,10 @@ export function freshRow(image: ClusterImage, replicas: readonly NodeId[]): Part
 type ShownConfigs = NonNullable<AdminResult["configs"]>;
 
 /** Returns the settings of a topic that has no overrides. */
-function inheritedConfigs(image: ClusterImage, context: DecideContext): ShownConfigs {
+function inheritedConfigs(image: ClusterImage, hasReducedDefault: boolean, context: DecideContext): ShownConfigs {
   const layers = brokerLayers(image, context.defaults);
   return TOPIC_SETTINGS.filter((setting) => setting.internal !== true).flatMap((setting) => {
+    if (setting.name === MIN_ISR && hasReducedDefault) return [{ name: MIN_ISR, value: "1", isDefault: true }];
     const [first] = layeredValues(setting, setting.synonyms, layers);
     if (first === undefined) return [];
     const { value, source } = first;

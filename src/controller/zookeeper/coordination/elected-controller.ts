@@ -70,6 +70,7 @@ export class ElectedController {
     this.#context = decideContext(config.settings, world);
     this.log = new ZnodeLog(client, fence, config.batched, {
       onApplied: (after, changes, before) => {
+        this.#controller.minIsr.onApplied(after, changes);
         logTopics(world.logger, after, changes);
         noteMetadata(world.events, { before, after, changes, absences: this.#controller.lifecycle.absences });
       },

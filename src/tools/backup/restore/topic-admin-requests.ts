@@ -51,6 +51,13 @@ export function canTier(side: ClusterClient, name: string): Promise<boolean> {
 const like = (side: ClusterClient, name: string) =>
   `${name.slice(0, 240)}-${toHex(side.connectOptions.random.bytes(4))}`;
 
+/** Returns the default replication factor. @param name a topic name that this user may create */
+export async function defaultReplicasOf(side: ClusterClient, name: string): Promise<number> {
+  const topic = { name: like(side, name), partitions: 1, replicas: -1, settings: new Map() };
+  const result = (await create(side, { ...topic, name }, true)) ?? (await create(side, topic, true));
+  return result?.replicas ?? 0;
+}
+
 /** Returns the effective settings of a new topic. @param name a topic name that this user may create */
 export async function defaultsOf(side: ClusterClient, name: string): Promise<Values> {
   const topic = { name, partitions: 1, replicas: 1, settings: new Map() };

@@ -9,7 +9,7 @@ import { alterTopic, restoreAgain } from "./suggested-commands.js";
 import type { LocatedRestoreOptions, TopicPlan } from "./types.js";
 import type { Plan } from "./plan-restore.js";
 import { KEPT_SETTINGS, settingsOf, type TopicSettings } from "./restored-topic-settings.js";
-import { addPartitions, canTier, checkTopic, defaultsOf } from "./topic-admin-requests.js";
+import { addPartitions, canTier, checkTopic, defaultReplicasOf, defaultsOf } from "./topic-admin-requests.js";
 
 export type TopicSpec = TopicPlan & { readonly replicas: number; readonly settings: TopicSettings };
 
@@ -42,16 +42,20 @@ export async function planTopicSpecs(side: ClusterClient, plan: Plan, options: L
     canTier:
       plan.topics.some(({ stored }) => stored.settings.some(enablesTiering)) && (await canTier(side, first.name)),
   };
+  // The default replication factor also counts the brokers that are down, which catch up when they return.
+  const up = side.brokers.length;
+  const isShort = options.replicas === undefined && plan.topics.some((one) => isNew(one) && one.stored.replicas > up);
+  const maxReplicas = isShort ? Math.max(up, await defaultReplicasOf(side, first.name)) : up;
   const shaped: readonly TopicSpec[] = plan.topics.map((topic) => ({
     ...topic,
-    replicas: options.replicas ?? Math.min(topic.stored.replicas, side.brokers.length),
+    replicas: options.replicas ?? Math.min(topic.stored.replicas, maxReplicas),
     settings: topic.action === "keep" ? KEPT_SETTINGS : settingsOf(topic.stored, topic.cuts, target, ownOf(topic.name)),
   }));
   for (const one of shaped.filter(isGrowing)) await addPartitions(side, newTopic(one), { validateOnly: true });
   for (const one of shaped.filter(isNew)) await checkTopic(side, newTopic(one));
   const fewer = shaped.filter((one) => isNew(one) && one.replicas < one.stored.replicas).map(({ name }) => name);
   if (fewer.length > 0 && options.replicas === undefined)
-    notes.push(`${someNames(fewer)}: only ${counted(side.brokers.length, "replica")}, because too few brokers are up`);
+    notes.push(`${someNames(fewer)}: only ${counted(maxReplicas, "replica")}, because too few brokers are up`);
   const unlimited = shaped.filter(({ settings }) => settings.isRetentionOff).map(({ name }) => name);
   if (unlimited.length > 0)
     notes.push(

@@ -11,6 +11,7 @@ import type { ClusterImage } from "../../../controller/metadata/image-implementa
 import type { KeptType, MetadataImage } from "../../../controller/metadata/image-interfaces.js";
 import { decodeBatch } from "../../../controller/metadata/records.js";
 import { replay } from "../../../controller/metadata/replay.js";
+import { MIN_ISR_ENTRY } from "../../../controller/metadata/default-min-isr.js";
 import { SCHEMA_IDS_ENTRY } from "../../../controller/metadata/schema-id-reuse-prevention.js";
 import { SnapshotLoader } from "../../../controller/metadata/snapshot.js";
 import { SnapshotFiles } from "../../../controller/raft/store/snapshot-files.js";
@@ -134,7 +135,7 @@ export function differences(before: MetadataImage, after: MetadataImage): Omit<M
     const names = [...new Set([...before.configured(type), ...after.configured(type)])]
       .filter((name) => text(before, type, name) !== text(after, type, name))
       .filter((name) => type !== "topic" || ![...created, ...deleted].includes(name))
-      .filter((name) => type !== "broker" || name !== SCHEMA_IDS_ENTRY)
+      .filter((name) => type !== "broker" || (name !== SCHEMA_IDS_ENTRY && name !== MIN_ISR_ENTRY))
       .filter((name) => type !== "user" || name !== ""); // the default user's entry holds internal secrets
     return [type, names] as const;
   });

@@ -2,8 +2,9 @@
  * Broker defaults are not in the metadata, and a node's may differ from Kafka's because of its configuration file or
  * Kafka's version. In that case, Kafka's value is stored as a dynamic setting, which overrides all files.
  */
-import { firstSettings, MIN_ISR } from "../../../controller/coordination/decide/configs.js";
+import { firstSettings } from "../../../controller/coordination/decide/configs.js";
 import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
+import { MIN_ISR, MIN_ISR_ENTRY, OVERRIDES } from "../../../controller/metadata/default-min-isr.js";
 import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../../controller/metadata/setting-layers.js";
 import { invalidReason } from "../../../controller/metadata/parse-setting-value.js";
 import { listed } from "../../../platform/format/lists.js";
@@ -54,7 +55,11 @@ export function keepKafkasDefaults(
     if (differs || nodes.some(({ node }) => node.value(name) !== value)) store("", name, value);
   }
 
-  const first = firstSettings({ setting: () => String(min) });
+  // A broker does not start with a higher value in its file, unless the stored value overrides it on purpose.
+  const inFiles = Math.max(...nodes.map(({ inventory }) => Number(inventory.settings.node[MIN_ISR] ?? 0)));
+  if (inFiles > min) stored.set("broker", MIN_ISR_ENTRY, OVERRIDES, String(inFiles));
+
+  const first = firstSettings(String(min));
   // A Kontiki cluster without one of the other initial settings predates it, and keeps its old behavior.
   for (const [name, value] of first)
     if (name === MIN_ISR || origin !== "kontiki-zookeeper") stored.set("broker", "", name, value);
