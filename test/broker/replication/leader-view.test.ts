@@ -6,6 +6,7 @@ import {
   makeLeaderView,
   maximalIsr,
   onFollowerFetch,
+  onPartitionState,
   onProposalRejected,
   divergence,
   propose,
@@ -64,6 +65,31 @@ const rules = (change: { nowMs?: number; leaderStart?: number; leaderEnd?: numbe
   leaderEnd: change.leaderEnd ?? 10,
   isAlive: (id: number) => id !== change.ineligible,
   eligible: (id: number) => (id === change.ineligible ? null : 100n),
+});
+
+describe("while a replica outside the ISR is eligible", () => {
+  test.each<Partial<PartitionImage>>([{ elr: [three] }, { unchecked: { replicas: [three], hasDiscarded: false } }])(
+    "the leader commits nothing until the controller has accepted its ISR: %j",
+    (outside) => {
+      const view = leader({ isr: [one, two], ...outside });
+      fetches(view, 2, 10);
+      advanceHighWatermark(view, 10);
+      expect([view.highWatermark, wantedIsr(view, rules())]).toEqual([0, [one, two]]);
+      settleIsr(view, { isr: [one, two], partitionEpoch: 11, recovering: false });
+      advanceHighWatermark(view, 10);
+      expect([view.highWatermark, wantedIsr(view, rules())]).toEqual([10, null]);
+    },
+  );
+
+  test("a lower min.insync.replicas commits nothing either, even if a response overtook the metadata", () => {
+    const view = leader();
+    settleIsr(view, { isr: [one], partitionEpoch: 11, recovering: false });
+    onPartitionState(view, image({ isr: [one], elr: [two, three], partitionEpoch: 11 }));
+    expect(wantedIsr(view, rules())).toBeNull();
+    view.minIsr = 1;
+    advanceHighWatermark(view, 10);
+    expect([view.highWatermark, wantedIsr(view, rules())]).toEqual([0, [one]]);
+  });
 });
 
 describe("the high watermark", () => {

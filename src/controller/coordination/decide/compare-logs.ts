@@ -69,8 +69,9 @@ export function compareLogs(
   const running = logs.filter(({ id }) => runs(id));
   const candidates = running.filter(({ id }) => eligible.includes(id));
   const best = longest(candidates, running);
-  // The report of a broker that has stopped since can confirm a log, but not replace it.
-  const compared = logs.filter(({ id, end }) => eligible.includes(id) && (runs(id) || end <= (best?.end ?? -1)));
+  // The report of a broker that is starting or has stopped can confirm an undamaged log, but not replace it.
+  const confirmedEnd = best === undefined || best.standing === "damaged" ? -1 : best.end;
+  const compared = logs.filter(({ id, end }) => eligible.includes(id) && (runs(id) || end <= confirmedEnd));
 
   // A failed or missing disk may return, which is worth waiting for only if all other logs are known to be damaged.
   const isAllDamaged = compared.every(({ standing }) => standing === "damaged");

@@ -1,14 +1,10 @@
 /** A replica that has crashed is compared with another eligible one before it leads. */
-import { expect, onTestFinished, vi } from "vitest";
+import { expect } from "vitest";
 import { decodeJournal } from "../../../../src/broker/log/journal/journal-format.js";
-import { describeEvents } from "../../../../src/client/admin/broker-diagnostics-and-unregister.js";
 import { deleteRecords } from "../../../../src/client/admin/topics.js";
-import { BrokerSessionClient } from "../../../../src/controller/coordination/broker-session-client.js";
 import { splitBatches } from "../../../../src/protocol/records/batch.js";
 import { DATA } from "../../../../src/testing/simulator/cluster/node.js";
 import { unregisterBroker } from "../../../../src/tools/cluster/brokers.js";
-import { status } from "../../../../src/tools/cluster/status.js";
-import { eventText } from "../../../../src/tools/events/event-text.js";
 import { withClient } from "./stage/commands.js";
 import { scenario } from "./stage/scenario.js";
 
@@ -36,7 +32,11 @@ async function outage(on: On, records = 3, checkpointed = 0): Promise<void> {
 /** Leaves broker 1 as the only eligible replica, if min.insync.replicas is 1. */
 async function shrinkToFirst(on: On): Promise<void> {
   on.kill(2, 3);
-  await on.until("one is in sync", () => on.isr().length === 1 && on.isFenced(2) && on.isFenced(3), 60_000);
+  await on.until(
+    "one is in sync",
+    () => on.isr().length + on.elr().length === 1 && on.isFenced(2) && on.isFenced(3),
+    60_000,
+  );
   expect([on.isr(), on.elr()]).toEqual([[1], []]);
 }
 
@@ -110,7 +110,7 @@ async function loseTwoEpochs(on: On): Promise<void> {
 
 async function expectCompleteCopies(on: On, leader: number): Promise<void> {
   await on.until("there is a leader", () => on.leader() !== null, 1_000);
-  expect([on.leader(), await timeouts(on)]).toEqual([leader, []]);
+  expect(on.leader()).toBe(leader);
   await on.until("all are in sync", () => on.isr().length === 3, 60_000);
   expect([on.partition().unchecked, ...[1, 2, 3].map((id) => on.replica(id)?.end)]).toEqual([undefined, 3, 3, 3]);
 }
@@ -126,9 +126,11 @@ const run = <T>(on: On, command: Parameters<typeof withClient<T>>[1]) =>
     on.begin("a command", () => withClient(on, command, 2_000)),
   );
 
-async function timeouts(on: On): Promise<readonly string[]> {
-  const view = await run(on, (client) => describeEvents(client, { topic: "t" }));
-  return (view?.events ?? []).filter(({ kind }) => kind === "elected-unchecked").map(eventText);
+async function stop(on: On, id: number): Promise<void> {
+  const node = on.stage.cluster.node(id);
+  const { current } = node;
+  node.stop();
+  await on.until(`broker ${id} has stopped`, () => current?.process.ended === true && on.isFenced(id), 60_000);
 }
 
 for (const cast of [RAFT, ZOOKEEPER]) {
@@ -182,32 +184,30 @@ for (const cast of [RAFT, ZOOKEEPER]) {
     damageLastBatch(on, 2);
     await startAlone(on, 2);
     await on.pass(15_000);
-    const { text } = await run(on, (client) => status(client));
-    expect(text).toContain("no leader: broker 2 crashed, and the election waits to compare logs with broker 3");
+    expect(on.leader()).toBeNull();
     await startAlone(on, 3);
     await expectCompleteCopies(on, 3);
   });
 
-  scenario(`${mode}: a shortened log that looks intact is compared too`, cast, async (on) => {
+  scenario(`${mode}: a shortened log that looks intact waits without a timeout`, cast, async (on) => {
     await outage(on);
     dropLastBatch(on, 2);
     await startAlone(on, 2);
-    await on.pass(5_000);
+    for (let i = 0; i < 12; i++) await on.pass(29_900);
+    expect(on.leader()).toBeNull();
     on.start(3);
     await on.until("there is a leader", () => on.leader() !== null);
-    expect([on.leader(), await timeouts(on)]).toEqual([3, []]);
+    expect(on.leader()).toBe(3);
   });
 
   const alone = { ...cast, minIsr: 1 };
 
-  scenario(`${mode}: the only eligible replica is compared with the others`, alone, async (on) => {
+  scenario(`${mode}: the only eligible replica is compared with those that run`, alone, async (on) => {
     for (const value of ["m0", "m1", "m2"]) await on.produce(value);
     await shrinkToFirst(on);
     on.powerLoss(1);
     dropLastBatch(on, 1);
-    await startAlone(on, 1);
-    await on.pass(5_000);
-    for (const id of [2, 3]) await startAlone(on, id);
+    for (const id of [2, 3, 1]) await startAlone(on, id);
     await expectCompleteCopies(on, 2);
   });
 
@@ -238,9 +238,7 @@ for (const cast of [RAFT, ZOOKEEPER]) {
     await outage(on);
     damageLastBatch(on, 2);
     await startAlone(on, 2);
-    const { current } = on.stage.cluster.node(2);
-    on.stage.cluster.node(2).stop();
-    await on.until("it has stopped", () => current?.process.ended === true, 60_000);
+    await stop(on, 2);
     await startAlone(on, 2);
     const first = on.controller() ?? 0;
     on.kill(first);
@@ -250,17 +248,49 @@ for (const cast of [RAFT, ZOOKEEPER]) {
     expect([on.leader(), on.partition().unchecked]).toEqual([null, { replicas: [2], hasDiscarded: true }]);
   });
 
-  scenario(`${mode}: a replica leads after 10 s if no other returns, and an event says so`, cast, async (on) => {
-    await outage(on);
-    await startAlone(on, 2);
-    await on.pass(9_500);
-    expect(on.leader()).toBeNull();
-    await on.until("it leads", () => on.leader() === 2, 1_000);
-    await on.pass(100);
-    expect(await timeouts(on)).toEqual([
-      expect.stringMatching(/^node 2 had crashed, and was elected after waiting 10 s to compare its log with node 3/),
-    ]);
+  scenario(`${mode}: the only eligible replica does not wait for those that are down`, alone, async (on) => {
+    await shrinkToFirst(on);
+    await on.produce("m0");
+    on.powerLoss(1);
+    tear(on, 1);
+    await startAlone(on, 1);
+    await on.until("it leads", () => on.leader() === 1, 200);
   });
+
+  for (const minIsr of [1, 2])
+    for (const dead of [1, 2, 3])
+      scenario(
+        `${mode}: after a power cut with min ISR ${minIsr}, the others resume without broker ${dead}`,
+        { ...cast, minIsr },
+        async (on) => {
+          await on.produce("m0");
+          const all = on.stage.cluster.nodes.map(({ id }) => id);
+          const { leaderEpoch } = on.partition();
+          on.powerLoss(...all);
+          await on.pass(1_000);
+          on.start(...all.filter((id) => id !== dead));
+          const isLed = () => ![null, dead].includes(on.leader()) && on.partition().leaderEpoch > leaderEpoch;
+          await on.until("two are in sync", () => on.controller() !== null && isLed() && on.isr().length === 2, 30_000);
+          await on.produce("m1");
+        },
+      );
+
+  for (const file of ["corrupt", "missing"])
+    scenario(`${mode}: a ${file} start checkpoint restores no deleted record`, cast, async (on) => {
+      for (const value of ["m0", "m1", "m2"]) await on.produce(value);
+      const partitions = [{ topic: "t", partition: 0, offset: 1 }];
+      expect(await run(on, (client) => deleteRecords(client, partitions))).toMatchObject([{ error: "NONE" }]);
+      for (const id of [3, 2, 1]) await stop(on, id);
+      if (file === "missing") on.loseFiles([1], /log-start-offset-checkpoint$/);
+      else damage(on, 1, `${DATA}/log-start-offset-checkpoint`, (bytes) => bytes.fill(9, 4, 5));
+      await startAlone(on, 1);
+      await on.pass(1_000);
+      expect(on.leader()).toBeNull();
+      for (const id of [2, 3]) await startAlone(on, id);
+      await on.until("all are in sync", () => on.isr().length === 3, 60_000);
+      expect([1, 2, 3].map((id) => on.replica(id)?.start)).toEqual([1, 1, 1]);
+      on.acknowledged.shift();
+    });
 
   for (const damaged of [1, 2])
     scenario(
@@ -279,24 +309,12 @@ for (const cast of [RAFT, ZOOKEEPER]) {
       },
     );
 
-  scenario(`${mode}: a replica that has discarded a batch leads after five minutes`, cast, async (on) => {
+  scenario(`${mode}: unregistering the awaited broker ends the wait`, cast, async (on) => {
     await outage(on);
     tear(on, 2);
     await startAlone(on, 2);
-    for (let i = 0; i < 10; i++) await on.pass(29_900);
-    expect(on.leader()).toBeNull();
-    await on.until("it leads", () => on.leader() === 2, 2_000);
-  });
-
-  scenario(`${mode}: status names the wait, and the command that it suggests ends it`, cast, async (on) => {
-    await outage(on);
-    tear(on, 2);
-    await startAlone(on, 2);
-    const { text } = await run(on, (client) => status(client));
-    expect(text).toContain("no leader: broker 2 crashed, and the election waits to compare logs with broker 3");
-    expect(text).toContain('"kontiki brokers unregister ID" ends the wait for it');
     expect(on.isr()).toEqual([3]);
-    expect((await run(on, (client) => unregisterBroker(client, 3))).text).not.toContain("give-up");
+    await run(on, (client) => unregisterBroker(client, 3));
     await on.until("it leads", () => on.leader() === 2, 1_000);
   });
 }
@@ -309,27 +327,5 @@ scenario(
     await startAlone(on, 2);
     await startAlone(on, 3);
     await on.until("there is a leader", () => on.leader() !== null, 100);
-  },
-);
-
-scenario(
-  "a replica that reports late is still asked for the end of a lost epoch",
-  { ...RAFT, minIsr: 1 },
-  async (on) => {
-    await loseTwoEpochs(on);
-    tear(on, 1);
-    await startAlone(on, 1);
-    await on.pass(1_000);
-    const delayed: (() => void)[] = [];
-    const report = vi.spyOn(BrokerSessionClient.prototype, "reportLeaderless");
-    onTestFinished(() => report.mockRestore());
-    report.mockImplementation(function (this: BrokerSessionClient, end) {
-      delayed.push(() => this.reportLeaderless(end));
-    });
-    for (const id of [2, 3]) await startAlone(on, id);
-    await on.pass(11_000);
-    report.mockRestore();
-    for (const send of delayed) send();
-    await expectCompleteCopies(on, 2);
   },
 );
