@@ -83,10 +83,11 @@ export function processPartitionReply(
         // The truncation removed nothing: it found corruption, or the replica is still electable.
         if (log.end > step.to) return followed.delay(world.clock.nowMs() + TRUNCATION_RETRY_MS);
         world.events.notePartition(log, { kind: "log-truncated", from: where.from, to: step.to });
-        world.logger.info(
-          { ...where, to: step.to, epoch: reply.diverging?.epoch },
-          "truncated: log diverges from the leader's",
-        );
+        const fields = { ...where, to: step.to, epoch: reply.diverging?.epoch };
+        // Only an unclean election, or an unnoticed loss on every eligible replica, removes committed records.
+        if (step.to < where.highWatermark)
+          world.logger.error(fields, "truncated committed records that the leader lacks");
+        else world.logger.info(fields, "truncated: log diverges from the leader's");
       });
     case "set-aside":
       // A wrong leader epoch is corruption like any other: its repair has the leader verify these offsets first.
