@@ -14,12 +14,7 @@ import {
   CreatePartitionsRequest,
   CreatePartitionsResponse,
 } from "../../protocol/wire/messages/37-create-partitions.js";
-import {
-  DescribeTopicPartitionsRequest,
-  DescribeTopicPartitionsResponse,
-} from "../../protocol/wire/messages/75-describe-topic-partitions.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
-import type { Infer } from "../../protocol/wire/message.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic, type ChangeOptions, indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 
@@ -99,43 +94,6 @@ export async function describeTopic(
   const missing = { ...resultOf(undefined), name, id: NO_UUID, isInternal: false, partitions: [], rights: 0 };
   const [topic = missing] = await describeTopics(client, [name], rights);
   return topic;
-}
-
-/** Replicas outside the ISR that may still become leader (KIP-966); none where the broker does not report them. */
-export async function eligibleLeaderReplicas(
-  client: KafkaClient,
-  { topic, partition }: TopicPartition,
-): Promise<readonly number[]> {
-  if (!client.speaks(DescribeTopicPartitionsRequest)) return [];
-  const { topics } = await client.ask(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, {
-    topics: [{ name: topic }],
-    responsePartitionLimit: 1,
-    cursor: { topicName: topic, partitionIndex: partition },
-  });
-  return topics[0]?.partitions[0]?.eligibleLeaderReplicas ?? [];
-}
-
-/** Returns the ELR of each leaderless partition of these topics, by `partitionKey`. Empty on older brokers. */
-export async function leaderlessElrs(
-  client: KafkaClient,
-  names: readonly string[],
-): Promise<ReadonlyMap<string, readonly number[]>> {
-  const found = new Map<string, readonly number[]>();
-  if (names.length === 0 || !client.speaks(DescribeTopicPartitionsRequest)) return found;
-  const topics = names.map((name) => ({ name }));
-  let cursor: { readonly topicName: string; readonly partitionIndex: number } | null = null;
-  do {
-    const page: Infer<typeof DescribeTopicPartitionsResponse> = await client.ask(
-      DescribeTopicPartitionsRequest,
-      DescribeTopicPartitionsResponse,
-      { topics, cursor },
-    );
-    for (const { name, partitions } of page.topics)
-      for (const { partitionIndex: partition, leaderId, eligibleLeaderReplicas: elr } of partitions)
-        if (leaderId < 0) found.set(partitionKey({ topic: name ?? "", partition }), elr ?? []);
-    cursor = page.nextCursor;
-  } while (cursor !== null);
-  return found;
 }
 
 export interface NewTopic {

@@ -2,13 +2,14 @@
 import { counted } from "../../platform/base/plurals.js";
 import { isSamePath } from "../../platform/base/same-path.js";
 import { table } from "../../platform/base/terminal-table.js";
+import { someNames } from "../../platform/format/lists.js";
 import { addressText } from "../../platform/world/host-port-format.js";
 import {
   canUnregisterBrokers,
   unregisterBroker as unregister,
 } from "../../client/admin/broker-diagnostics-and-unregister.js";
+import { describeElections, type Elections } from "../../client/admin/elections.js";
 import { hasFailed } from "../../client/admin/results.js";
-import { leaderlessElrs } from "../../client/admin/topics.js";
 import { type ClusterConnections, withConnections } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/connection-error-messages.js";
@@ -107,12 +108,13 @@ export async function unregisterBroker(client: KafkaClient, id: number): Promise
     throw new UserError(
       `broker ${id} is running or has only just stopped: stop it first, because a running broker registers again`,
     );
-  const left = remainingReplicas(topics, id);
-  // Read first, because unregistering ends the elections that wait to compare logs with this broker.
-  const elrs = await leaderlessElrs(
-    client,
-    left.flatMap(({ topic, alone }) => (alone.length > 0 ? [topic] : [])),
+  const leaderless = topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ leaderId, replicaNodes }) => leaderId < 0 && replicaNodes.includes(id))
+      .map(({ partitionIndex: partition }) => ({ topic: name ?? "", partition })),
   );
+  // Read first, because unregistering ends the elections that wait to compare logs with this broker.
+  const left = remainingReplicas(topics, id, await describeElections(client, leaderless));
   if (state === "down") {
     const result = await unregister(client, id);
     if (hasFailed(result)) throw rejectionOf(`cannot unregister broker ${id}`, result);
@@ -129,7 +131,7 @@ export async function unregisterBroker(client: KafkaClient, id: number): Promise
   const text = [
     `broker ${id} ${state === "down" ? "is unregistered" : "was already unregistered"}${still}`,
     ...(left.length === 0 ? [] : [table(["TOPIC", "PARTITIONS", "TO DO"], rows)]),
-    ...aloneNotes(left, id, (key) => elrs.get(key)?.some((one) => others.includes(one)) === true),
+    ...aloneNotes(left, id),
     ...(votes
       ? [`note: node ${id} is still a voter of the metadata quorum: "kontiki voters remove ${id}" removes it`]
       : []),
@@ -147,13 +149,18 @@ interface RemainingReplicas {
 }
 
 /** Partitions that still have a replica on the broker, by topic. */
-export function remainingReplicas(topics: Topics, id: number): readonly RemainingReplicas[] {
+export function remainingReplicas(topics: Topics, id: number, elections?: Elections): readonly RemainingReplicas[] {
   return topics.flatMap((topic) => {
     const held = topic.partitions.filter((one) => one.replicaNodes.includes(id));
     if (held.length === 0) return [];
-    const alone = topic.partitions.flatMap(({ leaderId, replicaNodes, isrNodes, partitionIndex }, i) =>
-      leaderId < 0 && replicaNodes.includes(id) && isrNodes.every((other) => other === id) ? [partitionIndex ?? i] : [],
-    );
+    const alone = topic.partitions.flatMap(({ leaderId, replicaNodes, isrNodes, partitionIndex }, i) => {
+      if (leaderId >= 0 || !replicaNodes.includes(id)) return [];
+      const partition = partitionIndex ?? i;
+      const { wait = null, eligible = isrNodes } =
+        elections?.get(partitionKey({ topic: topic.name ?? "", partition })) ?? {};
+      const holders = wait === null ? eligible : [...wait.awaited, ...wait.unchecked];
+      return holders.includes(id) && (holders.length === 1 || wait?.why === "lost") ? [partition] : [];
+    });
     const replicas = Math.max(...held.map((one) => one.replicaNodes.length));
     return [{ topic: topic.name ?? "", partitions: held.length, replicas, alone }];
   });
@@ -165,16 +172,10 @@ export function moveCommand({ topic, replicas }: RemainingReplicas, others: read
   return `kontiki topics move ${topic} --to ${to.join(",")}${to.length < replicas ? ` --replicas ${to.length}` : ""}`;
 }
 
-function aloneNotes(
-  left: readonly RemainingReplicas[],
-  id: number,
-  hasSuccessor: (key: string) => boolean,
-): readonly string[] {
-  const alone = left
-    .flatMap(({ topic, alone }) => alone.map((partition) => partitionKey({ topic, partition })))
-    .filter((key) => !hasSuccessor(key));
+function aloneNotes(left: readonly RemainingReplicas[], id: number): readonly string[] {
+  const alone = left.flatMap(({ topic, alone }) => alone.map((partition) => partitionKey({ topic, partition })));
   if (alone.length === 0) return [];
   return [
-    `note: only broker ${id} has all records of ${alone.join(", ")}: restart it with its disk and reassign these partitions first. If the disk is lost, see "kontiki topics give-up --help"`,
+    `note: only broker ${id} has all records of ${someNames(alone)}: restart it with its disk and reassign these partitions first. If the disk is lost, see "kontiki topics give-up --help"`,
   ];
 }

@@ -6,10 +6,12 @@
 import { counted } from "../../platform/base/plurals.js";
 import type { RackedBroker } from "../../platform/base/rack-spread.js";
 import { someNames } from "../../platform/format/lists.js";
+import type { Election, Elections } from "../../client/admin/elections.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { type Adviser, adviserFor } from "../common/suggested-commands.js";
 import type { QuorumStatus } from "../voters/await-quorum-leader.js";
 import { describeMembers, laggingVoters, learnerNotes } from "../voters/voter-and-learner-status.js";
@@ -95,6 +97,7 @@ export interface Conditions {
   readonly hasQuorum: boolean;
   readonly disks: DiskFindings;
   readonly replication?: Replication;
+  readonly elections: Elections;
 }
 
 export type Assessment = ReturnType<typeof assess>;
@@ -133,7 +136,7 @@ export function assess(layout: Layout, conditions: Conditions) {
 function unhealthyPartitions(
   layout: Layout,
   brokers: readonly BrokerInfo[],
-  { alive, hasQuorum, disks: { replicas: onDisks }, replication = NOTHING_REPORTED }: Conditions,
+  { alive, hasQuorum, disks: { replicas: onDisks }, replication = NOTHING_REPORTED, elections }: Conditions,
 ): readonly UnhealthyPartition[] {
   const states = {
     alive: new Set(alive),
@@ -142,7 +145,7 @@ function unhealthyPartitions(
     hasQuorum,
     slowDisks: replication.slowDisks ?? [],
   };
-  const diagnosePartition = (topic: TopicLayout, one: Placement, partition: number) => {
+  const diagnosePartition = (topic: TopicLayout, one: Placement, partition: number, election?: Election) => {
     // A replica that a reassignment is still adding does not count as missing.
     const replicas = one.replicaNodes.filter((id) => !one.adding.includes(id));
     const corruptFrom = onDisks?.damaged.get(replicaKey(one.leaderId, topic.name, partition));
@@ -156,7 +159,7 @@ function unhealthyPartitions(
     const reasons = [
       corruptFrom === undefined ? null : corruptionReason(corruptFrom, one),
       awaited === undefined ? null : producerStateReason(awaited),
-      whyUnhealthy({ ...one, replicaNodes: replicas }, { ...states, troubleOn, lacksProgress }, topic.minIsr),
+      whyUnhealthy({ ...one, replicaNodes: replicas, election }, { ...states, troubleOn, lacksProgress }, topic.minIsr),
       one.isrNodes.some((id) => troubleOn(id) === "no-room") ? ISR_DISK_FULL : null,
       stall === null ? null : stallReason(stall),
       corruptFollowers.length === 0 ? null : corruptFollowersReason(corruptFollowers),
@@ -167,8 +170,11 @@ function unhealthyPartitions(
   const unhealthy: UnhealthyPartition[] = [];
   for (const topic of layout)
     topic.partitions.forEach((one, partition) => {
-      let found = onDisks === null && replication.stalled.size === 0 ? diagnosed.get(one) : undefined;
-      if (found?.minIsr !== topic.minIsr) diagnosed.set(one, (found = diagnosePartition(topic, one, partition)));
+      const election = one.leaderId < 0 ? elections.get(partitionKey({ topic: topic.name, partition })) : undefined;
+      const isShared = onDisks === null && replication.stalled.size === 0 && one.leaderId >= 0;
+      let found = isShared ? diagnosed.get(one) : undefined;
+      if (found?.minIsr !== topic.minIsr)
+        diagnosed.set(one, (found = diagnosePartition(topic, one, partition, election)));
       const { replicas, reason, codes } = found;
       if (codes.length > 0)
         unhealthy.push({
@@ -179,6 +185,7 @@ function unhealthyPartitions(
           replicas,
           reason,
           codes,
+          ...(election?.wait && { election: election.wait }),
         });
     });
   return unhealthy;

@@ -2,10 +2,10 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { configValues } from "../../client/admin/configs.js";
 import { listPartitionReassignments, mayListReassignments } from "../../client/admin/reassignments.js";
-import { describeMetadata, leaderlessElrs, type PartitionDescription } from "../../client/admin/topics.js";
+import { describeMetadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { partitionKey } from "../../client/cluster/topic-partition.js";
+import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { hasMarker, THROTTLED_REPLICAS } from "../reassign/throttled-replica-list.js";
 import { RESTORE_MARKER } from "./detect-unfinished-restore.js";
 
@@ -18,8 +18,6 @@ export interface Placement {
   readonly adding: readonly number[];
   /** Replicas whose broker is down or whose log is unavailable; omitted if unknown. */
   readonly offline?: readonly number[];
-  /** The eligible leader replicas of a partition without a leader; omitted if unknown. */
-  readonly elr?: readonly number[];
 }
 
 export interface TopicLayout {
@@ -62,11 +60,6 @@ export async function readLayout(client: KafkaClient, names: readonly string[] |
     readable.map(({ name }) => name),
     [MIN_ISR, RESTORE_MARKER.name, ...THROTTLED_REPLICAS],
   );
-  const isLeaderless = ({ leader, replicas }: PartitionDescription) => leader < 0 && replicas.length > 1;
-  const elrs = await leaderlessElrs(
-    client,
-    metadata.topics.filter(({ partitions }) => partitions.some(isLeaderless)).map(({ name }) => name),
-  );
   const layout: Layout = metadata.topics.map(({ name, isInternal, partitions }) => {
     const adding = new Map(moves.get(name)?.map((move) => [move.partition, move.adding]));
     const marker = settings.get(name)?.get(RESTORE_MARKER.name);
@@ -78,18 +71,21 @@ export async function readLayout(client: KafkaClient, names: readonly string[] |
       isRestoring: settings.has(name) ? marker === RESTORE_MARKER.value : null,
       ...(seesMoves && isThrottled && { hasMoveThrottle: true }),
       moving: adding.size,
-      partitions: partitions.map(({ partition, leader, replicas, isr, offline }) => {
-        const elr = leader < 0 ? elrs.get(partitionKey({ topic: name, partition })) : undefined;
-        return {
-          leaderId: leader,
-          replicaNodes: replicas,
-          isrNodes: isr,
-          offline,
-          ...(elr && { elr }),
-          adding: adding.get(partition) ?? [],
-        };
-      }),
+      partitions: partitions.map(({ partition, leader, replicas, isr, offline }) => ({
+        leaderId: leader,
+        replicaNodes: replicas,
+        isrNodes: isr,
+        offline,
+        adding: adding.get(partition) ?? [],
+      })),
     };
   });
   return { layout, metadata };
+}
+
+export function leaderlessIn(layout: Layout): readonly TopicPartition[] {
+  const found: TopicPartition[] = [];
+  for (const { name: topic, partitions } of layout)
+    partitions.forEach(({ leaderId }, partition) => leaderId < 0 && found.push({ topic, partition }));
+  return found;
 }

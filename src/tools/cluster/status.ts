@@ -3,6 +3,7 @@ import { table } from "../../platform/base/terminal-table.js";
 import { counted } from "../../platform/base/plurals.js";
 import { totalSizes } from "../../platform/base/tier-report.js";
 import { describeTier } from "../../client/admin/describe-tier.js";
+import { describeElections } from "../../client/admin/elections.js";
 import { describeReplication } from "../../client/admin/describe-replication-progress.js";
 import { nullOnError } from "../../client/cluster/errors.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -26,7 +27,7 @@ import {
 import { disksText } from "./disk-status.js";
 import { disksIn, logDirsOf } from "./disk-usage.js";
 import { isPassing, partitionsTable, reasonsTable } from "./unhealthy-partition-causes.js";
-import { readLayout } from "./partition-layout.js";
+import { leaderlessIn, readLayout } from "./partition-layout.js";
 import { memoryPressures } from "./memory-budget-warnings.js";
 import { controllerRacks } from "./node-placement.js";
 import { readReplication } from "./replication-status.js";
@@ -113,6 +114,7 @@ async function readStatus(brokerClients: ClusterClient, options: StatusOptions) 
   ]);
   const { clients, cluster } = connections;
   const { layout, metadata } = await readLayout(client, null);
+  const elections = await describeElections(client, leaderlessIn(layout));
   const alive = metadata.brokers;
   const down = cluster.brokers.filter(({ brokerId, isFenced }) => isFenced || !alive.includes(brokerId));
   const [states, rejected] = await Promise.all([brokerStates(clients), rejectedBrokers(client, down)]);
@@ -128,7 +130,7 @@ async function readStatus(brokerClients: ClusterClient, options: StatusOptions) 
   );
   const tiered = tiers?.topics ?? [];
   const hasQuorum = quorumResponse.kind !== "leaderless";
-  const assessment = assess(layout, { connections, alive, disks: found, hasQuorum, replication });
+  const assessment = assess(layout, { connections, alive, disks: found, hasQuorum, replication, elections });
   const { brokers, partitions, unhealthy } = assessment;
   const settings = await settingFindings(clients, assessment);
   const adviser = adviserFor(bootstrap ?? null);

@@ -1,13 +1,15 @@
 /** Determines why partitions are unhealthy, and the impact on clients. */
+import type { ElectionWait } from "../../platform/base/election-wait.js";
 import { counted, thousands } from "../../platform/base/plurals.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/terminal-table.js";
 import { named } from "../../platform/format/lists.js";
 import type { Reason, ReasonCode } from "../../protocol/reports/cluster-overview-types.js";
 import type { PartitionHealth } from "../../protocol/reports/topic-view-types.js";
+import type { Election } from "../../client/admin/elections.js";
 import { type Adviser, commandOn } from "../common/suggested-commands.js";
 import type { ReplicaTrouble } from "./disk-status.js";
-import { COMPARISON_LIMIT, comparisonText, comparisonWait } from "./log-comparison-wait.js";
+import { comparisonText, isComparing, reportsText, unregisteredText } from "./election-wait-text.js";
 import type { Placement } from "./partition-layout.js";
 import { blockerText, type Stall } from "./replication-status.js";
 
@@ -17,6 +19,8 @@ export interface UnhealthyPartition extends Reason {
   readonly leader: number;
   readonly isr: readonly number[];
   readonly replicas: readonly number[];
+  /** The controller's reason for a partition without a leader, if it gave one. */
+  readonly election?: ElectionWait;
 }
 
 const clause = (code: ReasonCode, reason: string): Reason => ({ reason, codes: [code] });
@@ -89,41 +93,47 @@ interface BrokerStates {
   readonly slowDisks?: readonly number[];
 }
 
+type Examined = Pick<Placement, "leaderId" | "isrNodes" | "replicaNodes" | "offline"> & {
+  readonly election?: Election | undefined;
+};
+
+const failedDiskText = (ids: readonly number[]) => `its disk has failed on ${named("broker", ids)}`;
+
+/** Without the controller's reason, describes only what the metadata shows. */
+function whyLeaderless(partition: Examined, { alive, silent, registered, troubleOn }: BrokerStates): Reason {
+  const { election, isrNodes, replicaNodes } = partition;
+  const { wait = null, eligible = isrNodes, offline = partition.offline ?? [] } = election ?? {};
+  const because = (text: string, code: ReasonCode = "no-leader") => clause(code, `no leader: ${text}`);
+  const isRunning = (id: number) => alive.has(id) && silent?.has(id) !== true;
+  const isWithoutLog = (id: number) => isRunning(id) && offline.includes(id);
+  const isGone = (id: number) => registered?.has(id) === false;
+  if (isComparing(wait)) return because(comparisonText(wait, wait.awaited.filter(isWithoutLog)), "comparing-logs");
+  const pending = (detail = "") => because(`not elected yet${detail}`, "election-pending");
+  if (wait?.why === "reports") return pending(wait.awaited.length === 0 ? "" : `, ${reportsText(wait.awaited)}`);
+  const down =
+    wait?.awaited.filter((id) => !isWithoutLog(id)) ?? eligible.filter((id) => !isRunning(id) && !isGone(id));
+  if (wait?.why !== "lost" && down.length > 0)
+    return because(`waiting for broker ${down.join(" or ")}, which has all acknowledged records`);
+  const failed = (wait?.awaited ?? replicaNodes).filter((id) => troubleOn?.(id) === "failed-disk");
+  if (failed.length > 0) return because(failedDiskText(failed));
+  const missing = wait?.awaited.filter((id) => !isGone(id)) ?? replicaNodes.filter(isWithoutLog);
+  if (missing.length > 0) return because(`its log is missing on ${named("broker", missing)}`);
+  const gone = (wait?.awaited ?? eligible).filter(isGone);
+  if (gone.length > 0) return because(unregisteredText(gone));
+  const isStranded = wait !== null || (election?.eligible.length === 0 && !replicaNodes.every(isRunning));
+  return isStranded ? because("no replica is known to have all acknowledged records") : pending();
+}
+
 /**
  * Returns null for a healthy partition.
  * @param minIsr the topic's min.insync.replicas, or 1 if unknown
  */
-export function whyUnhealthy(
-  partition: Pick<Placement, "leaderId" | "isrNodes" | "replicaNodes" | "offline" | "elr">,
-  {
-    alive,
-    silent = new Set(),
-    registered,
-    hasQuorum = true,
-    troubleOn = () => null,
-    lacksProgress = () => false,
-    slowDisks = [],
-  }: BrokerStates,
-  minIsr: number,
-): Reason | null {
+export function whyUnhealthy(partition: Examined, states: BrokerStates, minIsr: number): Reason | null {
   const { leaderId, isrNodes, replicaNodes } = partition;
+  if (leaderId < 0) return whyLeaderless(partition, states);
+  const { alive, silent = new Set(), registered, hasQuorum = true } = states;
+  const { troubleOn = () => null, lacksProgress = () => false, slowDisks = [] } = states;
   const failed = replicaNodes.filter((id) => id !== leaderId && troubleOn(id) === "failed-disk");
-  const failedDisk = `its disk has failed on ${named("broker", failed)}`;
-  if (leaderId < 0) {
-    const wait = comparisonWait([...isrNodes, ...(partition.elr ?? [])], replicaNodes, (id) => {
-      if (!alive.has(id) || silent.has(id)) return registered?.has(id) === false ? "unusable" : "down";
-      return failed.includes(id) || partition.offline?.includes(id) === true ? "unusable" : "up";
-    });
-    if (wait !== null && hasQuorum) return clause("comparing-logs", `no leader: ${comparisonText(wait)}`);
-    const needed = isrNodes.filter((id) => !alive.has(id) || silent.has(id));
-    if (needed.length === 0 && failed.length > 0) return clause("no-leader", `no leader: ${failedDisk}`);
-    const missing = (partition.offline ?? []).filter((id) => alive.has(id));
-    if (needed.length === 0 && missing.length > 0)
-      return clause("no-leader", `no leader: its log is missing on ${named("broker", missing)}`);
-    return needed.length > 0
-      ? clause("no-leader", `no leader: waiting for broker ${needed.join(" or ")}, which has all acknowledged records`)
-      : clause("election-pending", "no leader: not elected yet");
-  }
   const isLeaderSilent = silent.has(leaderId);
   const outside = replicaNodes.filter((id) => !isrNodes.includes(id));
   const lost = isrNodes.filter((id) => id !== leaderId && silent.has(id));
@@ -145,7 +155,7 @@ export function whyUnhealthy(
     ...state(gone, "replica-unregistered", "unregistered"),
     ...state(down, "replica-down", "down"),
     ...state([...outside.filter((id) => silent.has(id)), ...lost], "replica-unresponsive", "not answering"),
-    ...(failed.length === 0 ? [] : [clause("replica-disk-failed", failedDisk)]),
+    ...(failed.length === 0 ? [] : [clause("replica-disk-failed", failedDiskText(failed))]),
     ...state(late("no-room"), "replica-disk-full", "out of disk space"),
     ...state(late(null).filter(lacksProgress), "replica-no-progress", "behind and making no progress"),
     ...state(slow, "replica-disk-slow", "outside the ISR with a slow disk"),
@@ -232,9 +242,11 @@ export function strandedNote({ topic, partition }: UnhealthyPartition, { offer }
 }
 
 export function comparisonNotes(unhealthy: readonly UnhealthyPartition[], { offer }: Adviser): readonly string[] {
-  if (!unhealthy.some((one) => hasCode(one, "comparing-logs"))) return [];
+  const first = unhealthy.find((one) => hasCode(one, "comparing-logs"));
+  if (first === undefined) return [];
+  const explain = offer(commandOn("explain partition", `${first.topic}:${first.partition}`));
   return [
-    `a replica that crashed may lack the newest records, so start the brokers that its election waits for; ${COMPARISON_LIMIT}; if a broker is permanently lost, ${offer("kontiki brokers unregister ID")} ends the wait for it`,
+    `a replica may lack records after a crash or corruption, so its election waits until the brokers that it names are back; ${explain} shows how to end the wait if one is permanently lost`,
   ];
 }
 

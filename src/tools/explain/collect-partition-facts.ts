@@ -11,7 +11,8 @@ import { listKnownOffsets } from "../../client/admin/list-offsets.js";
 import { listPartitionReassignments } from "../../client/admin/reassignments.js";
 import { describeReplication } from "../../client/admin/describe-replication-progress.js";
 import { describeTier } from "../../client/admin/describe-tier.js";
-import { eligibleLeaderReplicas, type Metadata } from "../../client/admin/topics.js";
+import { describeElections } from "../../client/admin/elections.js";
+import type { Metadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -42,7 +43,7 @@ export async function locate(
       isInternal,
     })),
   );
-  const details = { elr: [], adding: [], minIsr: null, damagedFrom: null, diskTroubles: new Map(), transaction: null };
+  const details = { adding: [], minIsr: null, damagedFrom: null, diskTroubles: new Map(), transaction: null };
   return concurrentFlatMap(
     groupBy(located, (one) => one.leader),
     async ([leader, led]) => {
@@ -77,13 +78,14 @@ export async function inspect(
 ): Promise<{ readonly cluster: ClusterFacts; readonly partitions: readonly LocatedPartition[] }> {
   const states = Array.from(probe.probes, ([id, { state }]) => [id, state] as const);
   const topics = [...new Set(partitions.map(({ topic }) => topic))];
-  const [noQuorum, views, directories, settings, adding, elr, transactions, replication, tiers] = await Promise.all([
+  const leaderless = partitions.filter(({ leader }) => leader < 0);
+  const [noQuorum, views, directories, settings, adding, waits, transactions, replication, tiers] = await Promise.all([
     probe.noQuorum(),
     eventsOf(probe, filters),
     directoriesOf(probe, partitions),
     minIsrOf(probe, partitions),
     addedReplicas(probe, partitions),
-    eligibleReplicas(probe, partitions),
+    leaderless.length === 0 ? null : probe.at("metadata", (broker) => describeElections(broker, leaderless)),
     holdingTransactions(probe, partitions),
     readReplication(states, (id) => probe.at(id, describeReplication)),
     readTiers(states, (id) => probe.at(id, (broker) => describeTier(broker, topics))),
@@ -118,7 +120,7 @@ export async function inspect(
     },
     partitions: partitions.map((one) => ({
       ...one,
-      elr: elr.get(partitionKey(one)) ?? [],
+      election: waits?.get(partitionKey(one)),
       adding: adding.get(partitionKey(one)) ?? [],
       minIsr: Number(settings?.get(one.topic)?.get(MIN_ISR)) || null,
       damagedFrom: corrupt.get(replicaKey(one.leader, one.topic, one.partition)) ?? null,
@@ -178,20 +180,6 @@ async function minIsrOf(probe: ClusterProbe, partitions: readonly LocatedPartiti
     probe.unknown.add("min.insync.replicas cannot be checked without DESCRIBE_CONFIGS on the topic");
   const names = [...new Set(allowed.map((one) => one.topic))];
   return names.length === 0 ? null : probe.at("metadata", (broker) => configValues(broker, "topic", names, [MIN_ISR]));
-}
-
-async function eligibleReplicas(
-  probe: ClusterProbe,
-  partitions: readonly LocatedPartition[],
-): Promise<ReadonlyMap<string, readonly number[]>> {
-  const leaderless = partitions.filter((one) => one.leader < 0 && lacksReplicas(one));
-  if (leaderless.length === 0) return new Map();
-  const found = await probe.at("metadata", (broker) =>
-    concurrentFlatMap(leaderless, async (one) => [
-      [partitionKey(one), await eligibleLeaderReplicas(broker, one)] as const,
-    ]),
-  );
-  return new Map(found);
 }
 
 async function addedReplicas(

@@ -1,4 +1,5 @@
 /** Diagnoses a partition from its collected facts. */
+import type { ElectionWait } from "../../platform/base/election-wait.js";
 import { counted, thousands } from "../../platform/base/plurals.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
@@ -6,12 +7,7 @@ import type { Cause, Finding, Remedy, Severity } from "../../protocol/reports/di
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { corruptionReason } from "../cluster/unhealthy-partition-causes.js";
 import { ELECT_LEADERS } from "../cluster/leader-skew.js";
-import {
-  COMPARISON_LIMIT,
-  comparisonText,
-  comparisonWait,
-  type ComparisonWait,
-} from "../cluster/log-comparison-wait.js";
+import { comparisonText, isComparing, reportsText } from "../cluster/election-wait-text.js";
 import { blockerText, catchUpOf, catchUpText, NOTHING_REPORTED, stallOf } from "../cluster/replication-status.js";
 import { adviserFor, commandOn } from "../common/suggested-commands.js";
 import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
@@ -144,50 +140,65 @@ export function unreadable(cluster: ClusterFacts, partition: PartitionFacts): Fi
   );
 }
 
+/** Without the controller's reason, describes only what the metadata shows. */
 function leaderless(cluster: ClusterFacts, partition: PartitionFacts): Finding {
-  const eligible = [...partition.isr, ...partition.elr];
-  const troubles = (eligible.length > 0 ? eligible : partition.replicas).flatMap(
+  const { wait = null, eligible = partition.isr } = partition.election ?? {};
+  if (isComparing(wait)) return comparing(cluster, partition, wait);
+  const holders = wait?.awaited ?? eligible;
+  const pending = `${partitionKey(partition)} has no leader yet`;
+  if (wait?.why === "reports")
+    return notYet(pending, holders.length === 0 ? [] : [`the controller is ${reportsText(holders)}`]);
+  const isLost = wait?.why === "lost";
+  const troubles = (holders.length > 0 ? holders : partition.replicas).flatMap(
     (id) => replicaTrouble(cluster, partition, id) ?? [],
   );
-  const wait = comparisonWait(eligible, partition.replicas, (id) => {
-    const broker = cluster.brokers.get(id);
-    if (broker === undefined) return "unusable";
-    if (broker.isFenced || broker.reach !== "answered") return "down";
-    return replicaTrouble(cluster, partition, id)?.cause === "disk-failed" ? "unusable" : "up";
-  });
-  if (wait !== null && cluster.noQuorum === null) return comparing(cluster, partition, wait);
   const [trouble] = troubles;
-  if (trouble === undefined)
-    return notYet(`${partitionKey(partition)} has no leader yet, although its brokers are running`, []);
-  const holders =
+  if (trouble === undefined) return notYet(`${pending}, although its brokers are running`, []);
+  const who = named("broker", holders);
+  const situation =
     partition.replicas.length === 1
       ? "with one replica, no other broker can take over"
-      : eligible.length === 0
-        ? "no replica is known to have all acknowledged records, so the election waits for all replicas"
-        : eligible.length === 1
-          ? `only ${named("broker", eligible)} has all acknowledged records`
-          : `${named("broker", eligible)} have all acknowledged records: any of these brokers can become the leader`;
-  const mayBeLost = troubles.every(({ cause }) => MAY_BE_LOST.has(cause));
+      : holders.length === 0
+        ? "no replica is known to have all acknowledged records"
+        : isLost
+          ? `only ${who} had all acknowledged records`
+          : holders.length === 1
+            ? `only ${who} has all acknowledged records`
+            : `only ${who} are eligible to become the leader`;
+  const mayBeLost = isLost || troubles.every(({ cause }) => MAY_BE_LOST.has(cause));
   const remedies = [...troubles.flatMap((one) => one.remedies), ...(mayBeLost ? [giveUp(cluster, partition)] : [])];
-  const evidence = [holders, ...trouble.evidence];
+  const evidence = [situation, ...trouble.evidence];
   return because(partition, "has no leader", { ...trouble, evidence, remedies }, "error");
 }
 
-function comparing(cluster: ClusterFacts, partition: PartitionFacts, wait: ComparisonWait): Finding {
-  const troubles = wait.awaited.flatMap((id) => replicaTrouble(cluster, partition, id) ?? []);
-  const clause = comparisonText(wait);
-  const unregister = (id: number) =>
-    remedy(
-      `if broker ${id} is permanently lost, end the wait: records are lost only if the crashed replica's disk is also damaged`,
-      `kontiki brokers unregister ${id}`,
-    );
+function comparing(cluster: ClusterFacts, partition: PartitionFacts, wait: ElectionWait): Finding {
+  const isWithheld = (id: number) => {
+    const broker = cluster.brokers.get(id);
+    return broker?.reach === "answered" && !broker.isFenced && partition.offline?.includes(id) === true;
+  };
+  const [withheld, down] = [wait.awaited.filter(isWithheld), wait.awaited.filter((id) => !isWithheld(id))];
+  const troubles = down.flatMap((id) => replicaTrouble(cluster, partition, id) ?? []);
+  const clause = comparisonText(wait, withheld);
+  const { lastResort } = adviserFor(cluster.bootstrap ?? null);
   return {
     cause: "no-leader",
     severity: "error",
     summary: `${partitionKey(partition)} has no leader, because ${clause}`,
     brief: clause,
-    evidence: ["a replica that crashed may lack the newest records", COMPARISON_LIMIT],
-    remedies: [...troubles.flatMap(({ remedies }) => remedies), ...wait.awaited.map(unregister)],
+    evidence: [
+      "a replica may lack records after a crash, corruption or a start from an old copy of its disk; the wait has no timeout",
+    ],
+    remedies: [
+      ...troubles.flatMap(({ remedies }) => remedies),
+      ...withheld.map((id) =>
+        remedy(`restore the partition.metadata file as the log of broker ${id} describes, and restart that broker`),
+      ),
+      ...down.map((id) =>
+        remedy(
+          `only if the disk of broker ${id} is permanently lost, start it with an empty disk, or run ${lastResort(`kontiki brokers unregister ${id}`)}: this ends the wait for it, and loses any records that only it had`,
+        ),
+      ),
+    ],
   };
 }
 

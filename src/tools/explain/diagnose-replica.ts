@@ -9,6 +9,7 @@ import type { Cause, Remedy } from "../../protocol/reports/diagnosis-types.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { hasHungDisk } from "../cluster/broker-reported-problems.js";
 import { diskAdvice, diskProblems } from "../cluster/disk-status.js";
+import { unregisteredText } from "../cluster/election-wait-text.js";
 import { catchUpOf, catchUpText, noProgressAdvice } from "../cluster/replication-status.js";
 import { adviserFor } from "../common/suggested-commands.js";
 import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./diagnosis-input-types.js";
@@ -32,13 +33,17 @@ export function concerns(event: ClusterEvent, { topic, partition }: TopicPartiti
   return "topics" in event && event.topics.some(isMeant);
 }
 
+/** Whether the controller says that this replica had all records, but can no longer supply them. */
+const isLost = ({ election }: PartitionFacts, id: number): boolean =>
+  election?.wait?.why === "lost" && election.wait.awaited.includes(id);
+
 /** Returns null for an in-sync replica on a healthy broker. */
 export function replicaTrouble(cluster: ClusterFacts, partition: PartitionFacts, id: number): Trouble | null {
   const broker = cluster.brokers.get(id);
   if (broker === undefined)
     return {
       cause: "broker-down",
-      clause: `broker ${id} is down`,
+      clause: isLost(partition, id) ? unregisteredText([id]) : `broker ${id} is down`,
       evidence: [`the cluster does not list broker ${id}`],
       remedies: [startAgain(cluster, id)],
     };
@@ -168,12 +173,17 @@ function diskTrouble({ cluster, broker: { id, disks }, partition }: Replica): Tr
 
 /** The broker is running and reports no failed log directory, but the replica is offline. */
 function missingLog({ broker: { id, isFenced }, partition }: Replica): Trouble | null {
-  if (isFenced || partition.leader >= 0 || partition.offline?.includes(id) !== true) return null;
+  const isOffline = partition.offline?.includes(id) === true || isLost(partition, id);
+  if (isFenced || partition.leader >= 0 || !isOffline) return null;
   return {
     cause: "disk-failed",
     clause: `its log is missing on broker ${id}`,
-    evidence: [`broker ${id} is running without the log directory that contained this replica`],
-    remedies: [remedy(`mount the previous disk, add its directory to log.dirs if necessary, and restart broker ${id}`)],
+    evidence: [`broker ${id} is running without this replica's directory, or its partition.metadata`],
+    remedies: [
+      remedy(
+        `put back the files that the log of broker ${id} reports as missing, or mount the previous disk and add its directory to log.dirs if necessary; then restart the broker`,
+      ),
+    ],
   };
 }
 

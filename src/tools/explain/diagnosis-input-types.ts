@@ -1,6 +1,7 @@
 /** The plain data that is collected as input for a diagnosis. Null means unknown. */
 import type { ClusterEvent, EventSource } from "../../platform/base/cluster-event-types.js";
 import type { Rebalances } from "../../protocol/reports/rebalance-history-types.js";
+import type { Election } from "../../client/admin/elections.js";
 import type { GroupDescription, GroupMember } from "../../client/admin/groups.js";
 import type { GivenUp, HeldPartition } from "../../client/admin/share-groups.js";
 import type { ReportedState } from "../../client/cluster/kafka-client.js";
@@ -71,8 +72,8 @@ export interface PartitionFacts extends TopicPartition {
   readonly replicas: readonly number[];
   /** Replicas whose broker is down or whose log is unavailable; omitted if unknown. */
   readonly offline?: readonly number[];
-  /** The eligible leader replicas (KIP-966). Set only for a partition without a leader. */
-  readonly elr: readonly number[];
+  /** Set only for a partition without a leader. */
+  readonly election?: Election | undefined;
   readonly offsets: Offsets | null;
   /** Replicas that a reassignment is still copying. */
   readonly adding: readonly number[];

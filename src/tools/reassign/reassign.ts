@@ -3,6 +3,7 @@ import { counted } from "../../platform/base/plurals.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named, someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import { describeElections } from "../../client/admin/elections.js";
 import { partitionSizes } from "../../client/admin/log-dirs.js";
 import { alterPartitionReassignments, type ReassignmentTarget } from "../../client/admin/reassignments.js";
 import { hasFailed } from "../../client/admin/results.js";
@@ -282,10 +283,15 @@ class Progress {
     const leaderless = topics
       .flatMap(({ partitions }) => partitions)
       .filter((partition) => partition.leader < 0 && moving.has(partitionKey(partition)));
+    const elections = await this.cluster.anyBroker((client) => describeElections(client, leaderless));
+    const awaited = leaderless.flatMap((one) => {
+      const election = elections.get(partitionKey(one));
+      return election?.wait?.awaited ?? election?.eligible ?? one.isr;
+    });
     return blockedText(
       leaderless[0]?.topic ?? names[0] ?? "",
       {
-        sources: [...new Set(leaderless.flatMap(({ isr }) => isr))].filter(isDown),
+        sources: [...new Set(awaited)].filter(isDown),
         down: silent.filter(isDown),
         silent,
       },

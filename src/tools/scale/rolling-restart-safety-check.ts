@@ -12,7 +12,7 @@ export interface Health {
   readonly problems: readonly string[];
   readonly brokers: readonly Pick<BrokerInfo, "id" | "state">[];
   readonly quorum: { readonly members: readonly (Pick<QuorumMember, "id" | "role"> & MemberProgress)[] } | null;
-  readonly unhealthy: readonly Pick<UnhealthyPartition, "leader" | "isr" | "replicas">[];
+  readonly unhealthy: readonly Pick<UnhealthyPartition, "leader" | "isr" | "replicas" | "election">[];
 }
 
 export interface TargetNodes {
@@ -26,8 +26,10 @@ function missingNodes({ brokers, quorum, unhealthy }: Health, { voters }: Target
   // It is unknown which voters are missing.
   if (quorum === null && !voters.every((id) => brokers.some((one) => one.id === id))) return null;
   for (const one of quorum?.members ?? []) if (one.role === "voter" && isBehind(one)) away.add(one.id);
-  const isExplained = ({ leader, isr, replicas }: Health["unhealthy"][number]) =>
-    leader < 0 ? isr.some((id) => away.has(id)) : replicas.every((id) => isr.includes(id) || away.has(id));
+  const isExplained = ({ leader, isr, replicas, election }: Health["unhealthy"][number]) =>
+    leader < 0
+      ? (election?.awaited ?? isr).some((id) => away.has(id))
+      : replicas.every((id) => isr.includes(id) || away.has(id));
   return away.size > 0 && unhealthy.every(isExplained) ? away : null;
 }
 

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { partitionHealthText } from "../../../src/console/page/cluster/partition-health-text.js";
+import type { ElectionWait } from "../../../src/platform/base/election-wait.js";
 import {
   clientImpact,
   healthOf,
@@ -38,3 +39,59 @@ test("all partition counts in the summary have thousands separators", () => {
     "1,056 of 1,056 partitions are under-replicated, 1,056 of them cannot be written with acks=all",
   );
 });
+
+/** Brokers 1 and 2 run, 3 and 4 are down, and 5 is unregistered. The ISR is empty. */
+function whyOffline(eligible: readonly number[], wait: ElectionWait | null, offline: readonly number[] = []) {
+  const partition = {
+    leaderId: -1,
+    isrNodes: [],
+    replicaNodes: [1, 2, 3, 4, 5],
+    election: { eligible, offline, wait },
+  };
+  const why = whyUnhealthy(partition, { alive: new Set([1, 2]), registered: new Set([1, 2, 3, 4]) }, 2);
+  return `${why?.codes.join()} ${why?.reason.replace("no leader: ", "")}`;
+}
+
+test.each([
+  ["down", [3, 4], [], [], "no-leader waiting for broker 3 or 4, which has all acknowledged records"],
+  ["down", [2], [], [2], "no-leader its log is missing on broker 2"],
+  [
+    "crashed",
+    [3, 4],
+    [1],
+    [],
+    "comparing-logs broker 1 may lack records, and the election waits to compare logs with broker 3 or 4",
+  ],
+  [
+    "crashed",
+    [2],
+    [1],
+    [2],
+    "comparing-logs broker 1 may lack records, and the election waits to compare logs with broker 2, but the copy on broker 2 has no topic id",
+  ],
+  [
+    "discarded",
+    [3],
+    [1, 2],
+    [],
+    "comparing-logs brokers 1, 2 may lack records that recovery discarded, and the election waits to compare logs with broker 3",
+  ],
+  ["lost", [2], [], [], "no-leader its log is missing on broker 2"],
+  ["lost", [5], [], [], "no-leader broker 5 had all acknowledged records, and is unregistered"],
+  ["lost", [], [], [], "no-leader no replica is known to have all acknowledged records"],
+  ["reports", [2], [1, 2], [], "election-pending not elected yet, waiting for the log end offset of broker 2"],
+] as const)(
+  "the controller's reason %s for %j is printed, whatever the ELR is",
+  (why, awaited, unchecked, offline, text) => {
+    for (const eligible of [[], [1, 4]]) expect(whyOffline(eligible, { why, awaited, unchecked }, offline)).toBe(text);
+  },
+);
+
+test.each([
+  [[1, 3], "no-leader waiting for broker 3, which has all acknowledged records"],
+  [[5], "no-leader broker 5 had all acknowledged records, and is unregistered"],
+  [[], "no-leader no replica is known to have all acknowledged records"],
+  [[1], "election-pending not elected yet"],
+] as const)("without a reason from the controller, the ELR %j suggests no crash", (eligible, text) =>
+  expect(whyOffline(eligible, null)).toBe(text),
+);

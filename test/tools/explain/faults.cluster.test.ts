@@ -110,24 +110,22 @@ test("with ZooKeeper, a leaderless partition, missing replicas and a ZooKeeper o
   }
   const leaderless = await stage.partition("orders");
   expect(leaderless.cause).toBe("broker-killed");
-  expect(leaderless.evidence).toContain(
-    "brokers 1, 2 have all acknowledged records: any of these brokers can become the leader",
-  );
+  expect(leaderless.evidence).toContain("only brokers 1, 2 are eligible to become the leader");
   stage.cluster.node(2).start();
   await stage.sim.sleep(3_000);
   const comparing = await stage.partition("orders");
   expect(comparing.summary).toBe(
-    "orders-0 has no leader, because broker 2 crashed, and the election waits to compare logs with broker 1",
+    "orders-0 has no leader, because broker 2 may lack records, and the election waits to compare logs with broker 1",
   );
-  expect(comparing.remedies.at(-1)?.command).toContain("kontiki brokers unregister 1");
-  await stage.until("it leads", () => stage.leaderOf("orders", 0) === 2);
-  await stage.sim.sleep(1_000);
-  const led = await stage.partition("orders");
-  expectCauses(led, "too-few-replicas", "broker-killed");
-  expect(texts(led).slice(-2)).toEqual([
-    expect.stringMatching(/^node 2 was elected.* not in sync, but has all committed records$/),
-    expect.stringMatching(/^node 2 had crashed, and was elected after waiting 10 s to compare its log with node 1/),
-  ]);
+  expect(comparing.remedies.at(-1)?.text).toContain("kontiki brokers unregister 1");
+  await stage.sim.sleep(20_000);
+  expect((await stage.partition("orders")).summary).toBe(comparing.summary);
+  stage.cluster.node(1).start();
+  await stage.until("there is a leader", () => [1, 2].includes(stage.leaderOf("orders", 0) ?? -1));
+  await stage.sim.sleep(6_000);
+  stage.down(1);
+  await stage.sim.sleep(6_000);
+  expectCauses(await stage.partition("orders"), "too-few-replicas", "broker-killed");
 
   for (const member of stage.cluster.ensemble) {
     member.wanted = false;

@@ -4,6 +4,7 @@ import { NOTHING_REPORTED } from "../../../src/tools/cluster/replication-status.
 import { diagnosePartition } from "../../../src/tools/explain/diagnose-partition.js";
 import type { BrokerFacts, PartitionFacts } from "../../../src/tools/explain/diagnosis-input-types.js";
 import type { ClusterEvent } from "../../../src/platform/base/cluster-event-types.js";
+import type { ElectionWait } from "../../../src/platform/base/election-wait.js";
 
 const broker = (id: number): BrokerFacts => ({
   id,
@@ -22,7 +23,7 @@ function findingOf(
 ) {
   const brokers = new Map([1, 2, 3].map((id) => [id, broker(id)]));
   const cluster = { nowMs: 600_000, brokers, noQuorum: null, isOnZooKeeper: false, events, revive: null, replication };
-  const place = { topic: "t", partition: 0, leader: 1, isr: [1], replicas: [1, 2], elr: [], adding: [], minIsr: 1 };
+  const place = { topic: "t", partition: 0, leader: 1, isr: [1], replicas: [1, 2], adding: [], minIsr: 1 };
   const log = { offsets: { start: 0, stable: 9, end: 9 }, damagedFrom: null, transaction: null };
   return diagnosePartition(cluster, { ...place, ...log, diskTroubles: new Map(), ...facts })[0];
 }
@@ -56,7 +57,8 @@ test("a partition whose brokers run but have no serving leader yet gets the caus
 test("if the only replica is down, starting it is advised first, and the last resort is not copyable", () => {
   const brokers = new Map([[2, { ...broker(2), isFenced: true, reach: "refused" } as const]]);
   const cluster = { nowMs: 0, brokers, noQuorum: null, isOnZooKeeper: false, events: [], revive: "kontiki revive" };
-  const place = { topic: "t", partition: 3, leader: -1, isr: [], replicas: [2], elr: [2], adding: [], minIsr: 1 };
+  const down = { eligible: [2], offline: [2], wait: null };
+  const place = { topic: "t", partition: 3, leader: -1, isr: [], replicas: [2], election: down, adding: [], minIsr: 1 };
   const log = { offsets: null, damagedFrom: null, transaction: null, diskTroubles: new Map() };
   const [{ evidence, remedies }] = diagnosePartition(cluster, { ...place, ...log });
   expect(evidence[0]).toBe("no leader; its only replica is on broker 2");
@@ -74,7 +76,7 @@ test.each([
   const disk = { broker: 2, folder: "/data", state, failure: null, deletedEarly: [], ...sizes };
   const brokers = new Map([1, 2].map((id) => [id, { ...broker(id), disks: id === 2 ? [disk] : [] }]));
   const cluster = { nowMs: 0, brokers, noQuorum: null, isOnZooKeeper: false, events: [], bootstrap: "far:9092" };
-  const place = { topic: "t", partition: 0, leader: 1, isr: [1], replicas: [1, 2], elr: [], adding: [], minIsr: 1 };
+  const place = { topic: "t", partition: 0, leader: 1, isr: [1], replicas: [1, 2], adding: [], minIsr: 1 };
   const log = { offsets: { start: 0, stable: 9, end: 9 }, damagedFrom: null, transaction: null };
   const [{ remedies }] = diagnosePartition(cluster, { ...place, ...log, diskTroubles: new Map([[2, trouble]]) });
   expect(remedies.map(({ text }) => text).join()).toContain(command);
@@ -93,4 +95,25 @@ test("a new leader that cannot commit is stalled, not in an election", () => {
   const stall = { topic: "t", partition: 0, leader: 1, stalledMs: 12_000, records: 1, waitsFor: [2] };
   const replication = { ...NOTHING_REPORTED, stalled: new Map([["t-0", stall]]) };
   expect(causeOf([], { isr: [1, 2], offsets: null }, replication)).toBe("partition-stalled");
+});
+
+const waiting = (wait: ElectionWait, offline: readonly number[] = []) =>
+  findingOf([], { leader: -1, offsets: null, isr: [], offline, election: { eligible: [], offline, wait } });
+
+test("a broker that runs with a copy without a topic id is not to be started or unregistered", () => {
+  const { summary, remedies } = waiting({ why: "crashed", awaited: [2], unchecked: [1] }, [2]);
+  expect(summary).toMatch(/compare logs with broker 2, but the copy on broker 2 has no topic id$/);
+  expect(remedies).toMatchObject([{ text: expect.stringContaining("partition.metadata") as string }]);
+});
+
+test("an election that waits for reports names the brokers, and suggests no last resort", () => {
+  const { cause, evidence, remedies } = waiting({ why: "reports", awaited: [2], unchecked: [1, 2] });
+  expect([cause, evidence[1]]).toEqual(["no-leader", "the controller is waiting for the log end offset of broker 2"]);
+  expect(remedies.map(({ command }) => command)).toEqual(["kontiki status"]);
+});
+
+test("a lost log is reported even if its broker looks healthy", () => {
+  const { summary, remedies } = waiting({ why: "lost", awaited: [2], unchecked: [] });
+  expect(summary).toBe("t-0 has no leader, because its log is missing on broker 2");
+  expect(remedies.at(-1)?.text).toContain("kontiki topics give-up t:0 --dry-run");
 });

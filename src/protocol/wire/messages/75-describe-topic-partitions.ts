@@ -1,7 +1,7 @@
 /**
  * DescribeTopicPartitions, Kafka protocol key 75. Topics and partitions page by page, with eligible leaders (KIP-966).
  */
-import { array, bool, defaults, int16, int32, nullable, request, response, string, struct, uuid } from "../message.js";
+import { array, bool, defaults, int16, int32, nullable, OWN_TAGS, request, response, string, struct, tagged, uuid } from "../message.js";
 
 export const DescribeTopicPartitionsRequest = request({ key: 75, versions: [0, 0], flexibleSince: 0 }, {
   topics: array(struct({
@@ -12,6 +12,7 @@ export const DescribeTopicPartitionsRequest = request({ key: 75, versions: [0, 0
     topicName: string(),
     partitionIndex: int32(),
   }))),
+  asksElections: tagged(OWN_TAGS, bool()), // ask the controller why partitions have no leader
 });
 
 export const DescribeTopicPartitionsResponse = response({ key: 75, versions: [0, 0], flexibleSince: 0 }, {
@@ -31,6 +32,11 @@ export const DescribeTopicPartitionsResponse = response({ key: 75, versions: [0,
       eligibleLeaderReplicas: defaults(null, nullable(array(int32()))),
       lastKnownElr: defaults(null, nullable(array(int32()))), // the last replica to leave the ISR or ELR
       offlineReplicas: array(int32()),
+      election: tagged(OWN_TAGS, array(struct({ // one element if the controller gave a reason; see election-wait.ts
+        why: string(),
+        awaited: array(int32()),
+        unchecked: array(int32()),
+      }))),
     })),
     topicAuthorizedOperations: defaults(-2147483648, int32()),
   })),

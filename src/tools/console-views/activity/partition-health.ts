@@ -6,13 +6,14 @@ import type { PartitionHealth } from "../../../protocol/reports/topic-view-types
 import type { LogDir } from "../../../client/admin/log-dirs.js";
 import type { ActivityQuery, TopicSummary } from "../../../client/admin/describe-broker-activity.js";
 import { describeReplication } from "../../../client/admin/describe-replication-progress.js";
+import { describeElections, type Elections } from "../../../client/admin/elections.js";
 import { Retriable } from "../../../client/cluster/errors.js";
 import { concurrentFlatMap } from "../../../client/cluster/concurrent-flat-map.js";
 import { askQuorum, type QuorumStatus } from "../../voters/await-quorum-leader.js";
 import { assess, type Assessment, type DiskFindings, diskFindings } from "../../cluster/diagnosis.js";
 import { disksOf } from "../../cluster/disk-usage.js";
 import { byReason, healthOf } from "../../cluster/unhealthy-partition-causes.js";
-import { type Layout, readLayout, type TopicLayout } from "../../cluster/partition-layout.js";
+import { leaderlessIn, readLayout, type TopicLayout } from "../../cluster/partition-layout.js";
 import { readReplication, type Replication } from "../../cluster/replication-status.js";
 import type { Loaded } from "./cost-cache.js";
 import type { Census, KnownLayout } from "./view-cache.js";
@@ -48,7 +49,8 @@ export async function scanHealth(visit: ViewPoll, topic: string | null, also: Ac
   visit.spend(responses.costMs);
   if (told === null) visit.note("the metadata quorum does not respond");
   const quorum = told ?? { kind: "undescribed", why: "it does not respond" };
-  const layout = await layoutOf(visit, topic);
+  const { topics: layout, leaderless } = await layoutOf(visit, topic);
+  const elections = await electionsOf(visit, topic, leaderless);
   const disks = await disksOfCluster(visit, responses);
   const connections = await visit.connections;
   const alive = cluster.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId);
@@ -57,10 +59,11 @@ export async function scanHealth(visit: ViewPoll, topic: string | null, also: Ac
   const stalled = Array.from(replication.stalled, ([partition, one]) => [partition, one.leader, one.waitsFor]);
   const stuck = replication.catchUps.flatMap((one) => (one.state === "no-progress" ? [one.leader, one.follower] : []));
   const key = JSON.stringify([cluster.brokers, await visit.key(), hasQuorum, stalled, stuck, replication.slowDisks]);
-  const known = memory.census?.key === key ? memory.census.value : null;
+  const known = memory.census?.key === key && memory.census.elections === elections ? memory.census.value : null;
   const isSame = known?.assessment.layout === layout && known.assessment.disks === disks;
-  const census = isSame ? known : censusOf(assess(layout, { connections, alive, hasQuorum, disks, replication }));
-  if (topic === null) memory.census = { key, value: census };
+  const conditions = { connections, alive, hasQuorum, disks, replication, elections };
+  const census = isSame ? known : censusOf(assess(layout, conditions));
+  if (topic === null) memory.census = { key, elections, value: census };
   return { ...census, quorum, answers: responses, replication };
 }
 
@@ -75,15 +78,33 @@ async function replicationOf(visit: ViewPoll): Promise<Replication> {
   return replication;
 }
 
-async function layoutOf(visit: ViewPoll, topic: string | null): Promise<Layout> {
+async function layoutOf(visit: ViewPoll, topic: string | null): Promise<KnownLayout> {
   if (topic === null) {
     const key = JSON.stringify(visit.cluster.brokers);
     const what = "the states of partitions are";
-    return (await visit.cached(visit.memory.layout, what, key, (before) => loadLayout(visit, null, before))).topics;
+    return visit.cached(visit.memory.layout, what, key, (before) => loadLayout(visit, null, before));
   }
   const { value, costMs } = await loadLayout(visit, [topic], null);
   visit.spend(costMs);
-  return value.topics;
+  return value;
+}
+
+const NO_ELECTIONS: Elections = new Map();
+
+/** Has its own cache, because the controller's reason can change while the metadata does not. */
+async function electionsOf(visit: ViewPoll, topic: string | null, leaderless: KnownLayout["leaderless"]) {
+  if (leaderless.length === 0) return NO_ELECTIONS;
+  const costMs = leaderless.length * PARTITION_COSTS.listed;
+  if (topic !== null) {
+    visit.spend(costMs);
+    return describeElections(visit.client, leaderless);
+  }
+  const key = JSON.stringify([visit.cluster.brokers, leaderless.length]);
+  return visit.cached(visit.memory.elections, "the reasons for offline partitions are", key, async () => {
+    const value = await describeElections(visit.client, leaderless);
+    // Reports arrive within milliseconds, so that wait must not be cached.
+    return { value, costMs, isPartial: value.values().some(({ wait }) => wait?.why === "reports") };
+  });
 }
 
 /** Loads the layout from the connected broker if possible, which also supplied the broker list. */
@@ -103,7 +124,7 @@ async function loadLayout(
   const layout = sent === null ? (await readLayout(visit.client, topics)).layout : sent.topics.map(withMoves);
   const partitions = layout.reduce((sum, one) => sum + one.partitions.length, 0);
   return {
-    value: { position: sent?.position ?? -1n, topics: layout },
+    value: { position: sent?.position ?? -1n, topics: layout, leaderless: leaderlessIn(layout) },
     costMs: layout.length * COSTS.row + partitions * PARTITION_COSTS[sent === null ? "listed" : "summary"],
   };
 }

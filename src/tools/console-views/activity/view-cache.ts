@@ -4,6 +4,8 @@ import type { GroupRow } from "../../../protocol/reports/group-view-types.js";
 import type { Flows } from "../../../protocol/reports/common-view-types.js";
 import type { Trouble } from "../../../protocol/reports/cluster-overview-types.js";
 import type { PartitionHealth } from "../../../protocol/reports/topic-view-types.js";
+import type { Elections } from "../../../client/admin/elections.js";
+import type { TopicPartition } from "../../../client/cluster/topic-partition.js";
 import type { Assessment, DiskFindings, SettingFindings } from "../../cluster/diagnosis.js";
 import type { Layout } from "../../cluster/partition-layout.js";
 import { LagSamples } from "../lag-samples.js";
@@ -24,6 +26,7 @@ export interface Census {
 export interface KnownLayout {
   readonly position: bigint;
   readonly topics: Layout;
+  readonly leaderless: readonly TopicPartition[];
 }
 
 export interface TopicTotals {
@@ -41,6 +44,7 @@ export interface GroupLag {
 export class ViewCache {
   /** Allows a burst of reloads, because one failure causes several consecutive metadata changes. */
   readonly layout = new CostCache<KnownLayout>({ burst: 2 });
+  readonly elections = new CostCache<Elections>({ burst: 2 });
   /** The ids of brokers that report disk warnings. */
   readonly diskNotes = new CostCache<readonly number[]>({ minMs: 10_000 });
   readonly disks = new CostCache<DiskFindings>();
@@ -51,7 +55,7 @@ export class ViewCache {
   readonly reasons = new CostCache<ReadonlyMap<string, LagReason>>({ minMs: 10_000 });
   readonly lastChange = new CostCache<TopicView["lastChange"]>({ minMs: 10_000 });
   readonly lagSamples = new LagSamples();
-  census: { readonly key: string; readonly value: Census } | null = null;
+  census: { readonly key: string; readonly elections: Elections; readonly value: Census } | null = null;
   /** By broker id, the time until which the broker is assumed not to support DescribeActivity. */
   readonly olderUntilMs = new Map<number, number>();
   /**
