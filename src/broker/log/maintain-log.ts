@@ -12,6 +12,7 @@ export interface MaintenanceOptions {
 
 export async function maintainLog(parts: LogParts, repair: LogRepair, options: MaintenanceOptions): Promise<void> {
   const { services, state, writer, taskQueue, appender, logStart, saver, checks } = parts;
+  services.quarantined.runIfDue();
   if (!(await logStart.verifyExpired(checks, options.nowMs, (at) => repair.mark(at)))) return;
   return taskQueue.unlessWaiting(async () => {
     await saver.expireProducers(options.nowMs);

@@ -21,6 +21,7 @@
  * These components share one `LogState`. No call fails because the disk is full: batches stay queued, and truncations
  * wait (log-task-queue.ts).
  */
+import { assert } from "../../platform/base/assert.js";
 import { epoch as epochOf, offset, type Epoch, type Offset, type Uuid } from "../../platform/base/branded-id-types.js";
 import { unlinkDurably } from "../../platform/world/atomic-file.js";
 import { LogCompaction } from "./compact/log-compaction.js";
@@ -288,11 +289,17 @@ export class PartitionLog implements CheckpointedLog {
   // ---- truncation and retention
 
   /**
-   * Durably removes all records from `to` on, where a follower diverges from its leader. A corrupt range and the
-   * records after it are quarantined instead of deleted.
+   * Durably removes all records from `to` on, where a follower diverges from its leader, or fetches a corrupt
+   * part again.
    */
   truncateTo(to: Offset, mayCopyAgain = () => true): Promise<void> {
     return this.#truncating(() => this.#truncation.truncateTo(to, mayCopyAgain));
+  }
+
+  /** Like `truncateTo`, but quarantines the batches after the torn write, which no other replica is known to have. */
+  truncateTorn(to: Offset): Promise<void> {
+    assert(to === this.repair.tornFrom, "a torn write is truncated at its first hole");
+    return this.#truncating(() => this.#truncation.truncateTo(to, () => true, true));
   }
 
   /** Empties the log and starts it again at `start`, without producer state. `restartAt` keeps that state. */

@@ -28,6 +28,5 @@ export interface ReplicaManagerParts {
   /** Omitted if there is no schema registry. Topics that require schemas then reject all records. */
   readonly schemas?: SchemaVerifier;
   readonly tier?: Tier;
-  /** Without it, other brokers count as too old to supply records for a repair. */
-  readonly repairClient?: RepairClient;
+  readonly repairClient: RepairClient;
 }

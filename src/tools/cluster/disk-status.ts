@@ -131,7 +131,7 @@ function howToFreeDiskSpace(
   const otherBytes = totalBytes - freeBytes - logBytes;
   const largest = topics.find(({ name, bytes }) => bytes > 0 && !name.startsWith("__")) ?? topics[0];
   if (otherBytes > logBytes || largest === undefined)
-    return `${sizeText(Math.max(0, otherBytes))} of disk ${directory} of broker ${broker} are used by files other than partition logs: delete files that do not belong to Kontiki, or enlarge the disk`;
+    return `${sizeText(Math.max(0, otherBytes))} of disk ${directory} of broker ${broker} are used by files other than partition logs: delete files that do not belong to Kontiki, delete quarantined files (*.damaged*, *.unreplayed*) that you do not need, or enlarge the disk`;
   if (largest.name.endsWith("-stray"))
     return `to free disk space on broker ${broker}, delete the directory ${largest.name} in ${directory}, or enlarge the disk`;
   return `to free disk space, enlarge the disk, or ${howToShrink(largest, adviser)}; ${adviser.offer("kontiki topics list --size")} shows all topics`;

@@ -182,7 +182,7 @@ function ofPartitions(event: PartitionEvent): string {
     case "damage-repaired":
       return `${offsets(event.from, event.to)} repaired on ${by}, with intact records from ${named("node", event.sources)}`;
     case "damage-refetched":
-      return `${by} quarantined its corrupt records, and is fetching them again from offset ${thousands(event.offset)}`;
+      return `${by} discarded its corrupt records, and is fetching them again from offset ${thousands(event.offset)}`;
     case "records-given-up":
       return `${offsets(event.from, event.to)} declared lost`;
     case "log-truncated":

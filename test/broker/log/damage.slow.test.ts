@@ -165,7 +165,7 @@ describe("a corrupt log is not truncated", () => {
   );
 
   test.each(SEEDS)(
-    "is restored by quarantining and refetching, despite crashes during the repair, seed %i",
+    "is restored by truncating and refetching, despite crashes during the repair, seed %i",
     async (seed) => {
       const draw = drawsFrom(seed);
       const disk = new MemoryDisk();
@@ -200,7 +200,7 @@ describe("a corrupt log is not truncated", () => {
   );
 
   test.each(SEEDS)(
-    "corruption anywhere in a batch is quarantined and refetched without a restart, seed %i",
+    "corruption anywhere in a batch is truncated and refetched without a restart, seed %i",
     async (seed) => {
       const draw = drawsFrom(seed);
       const disk = new MemoryDisk();

@@ -90,7 +90,7 @@ describe("a torn tail and corruption", () => {
 
     await third.truncateTo(third.intact.end); // as a follower does if its leader has the batch
     expect(disk.file(LOG).equals(changed.subarray(0, size))).toBe(true);
-    expect(disk.file("data/t-0/00000000000000000002.damaged").equals(changed.subarray(size))).toBe(true);
+    expect(disk.names("data/t-0").filter((name) => name.includes("damaged"))).toEqual([]);
     third.forgetLoss();
     await third.saveForCheckpoint(); // queued after it
     last.kill();
@@ -110,7 +110,7 @@ describe("a torn tail and corruption", () => {
     expect(disk.file("data/t-0/00000000000000000004.damaged").equals(torn.subarray(size * 2))).toBe(true);
   });
 
-  test("corruption in an older segment keeps the later segments, until a truncation sets them aside", async () => {
+  test("corruption in an older segment keeps the later segments, until a truncation deletes them", async () => {
     const { disk, life } = await prepared(20, { segmentBytes: 500 });
     life.kill();
     const [first, ...later] = disk.names("data/t-0").filter((name) => name.endsWith(".log"));
@@ -121,9 +121,7 @@ describe("a torn tail and corruption", () => {
     expect(disk.names("data/t-0").filter((name) => name.includes("damaged"))).toEqual([]);
     await log.truncateTo(log.intact.end);
     expect([log.end, log.inspect().segments]).toEqual([log.recovery.damagedAt, 1]);
-    expect(disk.names("data/t-0").filter((name) => name.endsWith(".log.damaged"))).toEqual(
-      later.map((name) => `${name}.damaged`),
-    );
+    expect(disk.names("data/t-0").filter((name) => /\.log|damaged/.test(name))).toEqual([first]);
   });
 
   test.each(["all of it", "its last batch"])(

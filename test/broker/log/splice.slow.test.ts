@@ -197,11 +197,10 @@ async function afterInterruptedRepair() {
   return { model, path, disk, log, life };
 }
 
-test("an interrupted repair of the oldest segment leaves a file, so that 0.5.0 would not move the log start", async () => {
-  const { model, path, disk, life } = await afterInterruptedRepair();
+test("an interrupted repair of the oldest segment resumes after a power loss", async () => {
+  const { model, disk, life } = await afterInterruptedRepair();
   life.kill();
   const after = disk.afterPowerLoss("nothing");
-  expect(after.file(path)).toHaveLength(0);
   const again = await opened(model, after);
   await repair(again.log, model);
   expectAsWritten(again.log, model, "after the restart");

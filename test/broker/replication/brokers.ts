@@ -214,6 +214,12 @@ export class HandCluster {
       settings,
       defaults: { brokerId: null, given: () => null },
       listener: "PLAINTEXT",
+      repairClient: {
+        ask: async (to, query) => {
+          const timeout = world.clock.sleep(1_000).then(() => null);
+          return await Promise.race([this.brokers.get(to)?.manager.repairs.serve(query) ?? null, timeout]);
+        },
+      },
       verifier: { verify: (...asked) => this.verify(...asked) },
       schemas: new ProducedSchemaCheck(
         world,

@@ -227,13 +227,13 @@ describe("a follower that catches up", () => {
     expect([outcome.error, isInSync()]).toEqual(["NONE", false]);
   });
 
-  test("makes its leader report a recent batch that the disk has corrupted", async () => {
+  test("makes its leader repair a recent batch that the disk has corrupted", async () => {
     await stage();
     await fill(4 * MB, 0, MB);
-    const { world, coordination } = cluster.broker(1);
+    const { world, manager } = cluster.broker(1);
     world.disk.open("data/t-0/00000000000000000000.log").writeAt(500, [Buffer.from("y")]);
     await cluster.start(3);
-    await cluster.until(() => coordination.lost.length > 0, "the leader reports it");
-    expect(coordination.lost).toMatchObject([{ topicId: topic, partition: 0 }]);
+    await cluster.until(() => manager.repairs.counts.repaired > 0, "the leader repairs it");
+    await cluster.until(() => cluster.partition(topic).isr.length === 3, "the follower is in sync");
   });
 });

@@ -206,7 +206,7 @@ export class LogStart {
       this.state.untrackFile(segment.file);
       if (!this.#isCovered(segment)) await this.#markStart(segment);
       if (this.state.abandoned) continue;
-      // An operator may have restored a missing file meanwhile. An empty one is left from a repair (`reserveName`).
+      // An operator may have restored a missing file meanwhile. An empty one is left from a repair by 0.6.0.
       if (segment.file.isMissing && !(await this.#isEmptyFile(segment))) continue;
       await this.services.reclaimer.remove(segment.file.path, () => this.files.removeSegment(segment.base));
       // If a crash restored this segment but not its successor, the log would have a gap.

@@ -1,8 +1,9 @@
 /**
  * Truncates a follower's log where it diverges from the leader's, or resets it. The steps are ordered so that a crash
- * can leave a shorter log but no gaps. A truncated part that contains a corrupt range is quarantined instead of
- * deleted. On a full disk, each write waits for space.
+ * can leave a shorter log but no gaps. Only a torn write is quarantined: before a follower discards a corrupt
+ * part, its leader has verified those offsets. On a full disk, each write waits for space.
  */
+import { assert } from "../../../platform/base/assert.js";
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import type { LogTaskQueue } from "../log-task-queue.js";
@@ -47,8 +48,9 @@ export class Truncation {
    * If the truncation finds corrupt batches below `to`, it only marks them and removes nothing. They may be
    * committed, and so may the only intact copies of the batches after them.
    * @param mayCopyAgain asked before the committed records below `to` are discarded too. If false, nothing is removed.
+   * @param quarantines whether the removed batches may be the last copies
    */
-  async truncateTo(to: number, mayCopyAgain: () => boolean): Promise<void> {
+  async truncateTo(to: number, mayCopyAgain: () => boolean, quarantines = false): Promise<void> {
     const state = this.state;
     await this.taskQueue.retryWhileFull(() => this.writer.settle());
     if (to < state.end) await unlessExhausted(() => restoreFirstSnapshot(state, this.files));
@@ -64,8 +66,8 @@ export class Truncation {
           : "compacted log is corrupt: fetching the whole log from the leader again",
       );
     if (to < state.end) {
-      if (copiesAgain || point.end <= state.start) await this.#emptyInPlace();
-      else if (!(await this.#cut(point))) return;
+      if (copiesAgain || point.end <= state.start) await this.#emptyInPlace(quarantines);
+      else if (!(await this.#cut(point, quarantines))) return;
     }
     state.truncateEpochs(copiesAgain ? state.end : to); // even if no batch was removed (KAFKA-10706)
     await this.taskQueue.retryWhileFull(() => this.files.saveEpochs(state));
@@ -125,13 +127,13 @@ export class Truncation {
   }
 
   /** Keeps the state of the producers that wrote below the log start, because they may still retry. */
-  async #emptyInPlace(): Promise<void> {
+  async #emptyInPlace(quarantines = false): Promise<void> {
     const { state, files } = this;
     const known = await this.#producersBelow(state.start);
     const isInSegment = state.start > (state.segments[0]?.base ?? 0);
     const point = isInSegment ? await ownPointAt(state, files, state.start) : null;
     const isSaved = point === null || (await unlessExhausted(() => saveResumePoint(state, files, point)));
-    await this.#empty(state.start, true);
+    await this.#empty(state.start, true, quarantines);
     if (!isSaved) await this.taskQueue.retryWhileFull(() => saveResumePoint(state, files, point));
     await this.#rebuildProducers(known);
   }
@@ -162,11 +164,10 @@ export class Truncation {
   }
 
   /** @returns false if it has found a corrupt batch, and removed nothing */
-  async #cut(point: CutPoint): Promise<boolean> {
-    const { to, segment } = point;
+  async #cut(point: CutPoint, quarantined: boolean): Promise<boolean> {
+    const { segment } = point;
     const { indexes, disk } = this.services;
     const known = await this.#producersBelow(this.state.segments[0]?.base ?? 0);
-    const quarantined = this.#hasCorruptionFrom(to);
     // Copy a hard-linked segment even if none of it is truncated, because it receives the next batch.
     if (segment.file.isLinked && !segment.file.isMissing)
       await this.taskQueue.retryWhileFull(() => replaceByCopy(this.services, segment.file));
@@ -238,8 +239,7 @@ export class Truncation {
   }
 
   /** Removes all batches; the next one begins at `start`. */
-  async #empty(start: number, keepsSnapshot = false): Promise<void> {
-    const quarantined = this.#hasCorruptionFrom(this.state.start);
+  async #empty(start: number, keepsSnapshot = false, quarantined = false): Promise<void> {
     await this.taskQueue.retryWhileFull(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, 0));
     // Save the log start offset first, so that a crash at any later step recovers to the same empty log.
     // A lower offset must wait until the segments are gone, or recovery would report missing files before them.
@@ -277,7 +277,13 @@ export class Truncation {
 
   /** Deletes or quarantines the segments, newest first. */
   async #removeSegments(gone: readonly Segment[], quarantined: boolean): Promise<void> {
-    const { indexes, disk } = this.services;
+    const { indexes, disk, checkpoints } = this.services;
+    const { key, segments, end } = this.state;
+    assert(!gone.some((segment) => segments.includes(segment)), "a segment leaves the log before its file is removed");
+    assert(
+      (checkpoints.recoveryPoint(key) ?? 0) <= end,
+      "the recovery point is lowered first, or a crash would report a loss",
+    );
     for (const segment of [...gone].reverse()) {
       indexes.forget(segment);
       segment.file.retire();

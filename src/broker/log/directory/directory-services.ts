@@ -5,6 +5,7 @@ import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { MemoryPool } from "../../../platform/world/memory-backpressure-pool.js";
 import type { FilePool } from "../files/file-pool.js";
+import type { QuarantineExpiry } from "./quarantine-expiry.js";
 import type { Journal } from "../journal/journal.js";
 import type { Pacer } from "../pace/background-io-pacer.js";
 import type { DiskSpaceReclaimer } from "../pace/disk-space-reclaimer.js";
@@ -56,6 +57,7 @@ export interface DirectoryServices {
   readonly pacer: Pacer;
   readonly reclaimer: DiskSpaceReclaimer;
   readonly journal: Journal;
+  readonly quarantined: QuarantineExpiry;
   readonly checkpoints: Checkpoints;
   readonly diskSpace: DiskSpaceMonitor;
   /** Whether any directory of this node came from Kafka. Its logs may have moved to this one. */

@@ -24,6 +24,7 @@ import { DelayedRemovals } from "./delayed-removals.js";
 import { confirmTopicId, createPartitionDirectory, DirectoryNames } from "./partition-directory.js";
 import { hasRecords, listStrays, readTopicId } from "./partition-directory.js";
 import { UnusableLogDirectory } from "./directory-owner.js";
+import { QuarantineExpiry } from "./quarantine-expiry.js";
 import { Journal } from "../journal/journal.js";
 import { Pacer } from "../pace/background-io-pacer.js";
 import { DiskSpaceReclaimer } from "../pace/disk-space-reclaimer.js";
@@ -144,6 +145,7 @@ export class LogDirectory {
       checkpoints: this.#checkpoints,
       wasTakenOver: options.wasTakenOver === true,
       journal: new Journal(base, { bytes: journalBytes, grownMaxBytes }),
+      quarantined: new QuarantineExpiry(world, disk, this.path),
       inTurn: (write) => this.#writes.run(write),
       removeLater: (remove, delayMs) => this.#removals.add(remove, delayMs),
       mayWait: () => this.#mayWait,
@@ -447,6 +449,7 @@ export class LogDirectory {
     this.#closed = true;
     this.stopWaiting();
     await this.services.journal.close();
+    await this.services.quarantined.stop();
     await this.#checkpoints.stop();
     await this.#removals.finish();
     const isClean = this.unrecovered.count === 0 && ![...this.#logs.values()].some((log) => log.parts.state.abandoned);

@@ -1,4 +1,8 @@
-/** Saves corrupt bytes to a file in the partition directory, for an operator to inspect. */
+/**
+ * Saves corrupt bytes to a file in the partition directory, for an operator to inspect. They expire (directory/
+ * quarantine-expiry.ts).
+ */
+import { assert } from "../../../platform/base/assert.js";
 import { parentDirectory } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskFile } from "../../../platform/world/disk.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
@@ -12,6 +16,7 @@ export async function quarantine(
   path: string,
   what: { readonly file: DiskFile; readonly from: number; readonly to: number },
 ): Promise<void> {
+  assert(what.from <= what.to && path.endsWith(".damaged"), "a byte range is quarantined under a name that expires");
   const { disk, buffers } = services;
   const name = await unusedName(disk, path);
   const copy = disk.open(`${name}.tmp`, { create: true });

@@ -10,6 +10,7 @@
  * repeats it. A log with a corrupt range is fully scanned at each startup, until those batches are repaired
  * (repair/) or the log start offset passes them.
  */
+import { assert } from "../../../platform/base/assert.js";
 import { offset } from "../../../platform/base/branded-id-types.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { CompactionCheckpoint } from "../compact/compaction-checkpoint.js";
@@ -17,7 +18,7 @@ import { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { finishSwaps } from "./finish-swaps.js";
 import { LogScan, type Cut, type Scanned } from "./log-scan.js";
-import { COMPACTED, segmentName, SUSPECT, SYNC_FAILED } from "../files/file-names.js";
+import { COMPACTED, LOST, segmentName, SUSPECT, SYNC_FAILED } from "../files/file-names.js";
 import { ProducerStateManager } from "../producers/producer-state-manager.js";
 import { completeProducers, loadAborted, loadSnapshot, trustedIndex } from "./rebuild-producers-and-transactions.js";
 import { Segment } from "../segment.js";
@@ -55,8 +56,12 @@ class Recovery {
   #epochs = new LeaderEpochCache();
   #snapshots: number[] = [];
   #end = 0;
+  /** The offsets below this one are known to have been synced. */
+  #syncedEnd = 0;
   /** Whether `#producers` lacks the state of the batches before the first segment. */
   #lacksBase = false;
+  /** What is durable so far. Nothing that may have been acknowledged is removed before it is recorded. */
+  readonly #recorded = { loss: false, copies: new Set<Segment>() };
 
   constructor(
     readonly services: DirectoryServices,
@@ -101,7 +106,15 @@ class Recovery {
     // Once the log is synced, the next startup could no longer tell.
     if (tornFrom !== directory.tornFrom)
       await writeMarkerFile(this.services.disk, directory.path, SUSPECT, `${tornFrom}`);
-    for (const tail of scanned.overlapping) await this.#quarantine(tail).then(() => this.#trim(tail));
+    this.#syncedEnd = found.syncedEnd ?? found.recoveryPoint ?? 0;
+    this.#recorded.loss = found.markers.has(LOST);
+    for (const tail of scanned.overlapping) {
+      const { segment } = tail;
+      const following = this.#segments[this.#segments.indexOf(segment) + 1];
+      assert(segment.next === following?.base, "the next segment has the offsets of an overlapping tail");
+      await this.#quarantine(tail);
+      await this.#trim(tail);
+    }
     for (const step of steps) await this.#perform(step, scanned, gap);
     // A pass raises the mark first, so one of the two is corrupt if the checkpoint is ahead.
     const isAhead = directory.compactedTo > 0 && compactedTo > directory.compactedTo;
@@ -259,6 +272,7 @@ class Recovery {
     switch (step.do) {
       case "mark":
         if (step.marker === SUSPECT && scanned.tornFrom !== null) return Promise.resolve(); // already written
+        this.#recorded.loss ||= step.marker === LOST;
         return writeMarkerFile(this.services.disk, this.#directory.path, step.marker);
       case "unmark":
         return unlinkDurably(this.services.disk, this.#directory.file(step.marker));
@@ -283,11 +297,20 @@ class Recovery {
       from: segment.bytes,
       to: size,
     });
+    this.#recorded.copies.add(segment);
   }
 
   /** Truncates the log, newest segment first, so that a crash leaves a shorter log without gaps. */
   async #cut({ cut }: Scanned): Promise<void> {
-    if (cut === null) return;
+    assert(cut !== null && cut.segment === this.#segments.at(-1), "recovery truncates only the end of a log");
+    assert(
+      this.#end >= this.#syncedEnd || this.#recorded.loss,
+      "a loss is recorded before synced offsets are truncated",
+    );
+    assert(
+      !cut.doubtful || this.#recorded.copies.has(cut.segment),
+      "a tail that may be acknowledged is quarantined first",
+    );
     await this.#remove(cut.gone);
     await this.#trim(cut);
   }
@@ -301,6 +324,7 @@ class Recovery {
   }
 
   async #restartAt(start: number): Promise<void> {
+    assert(this.#end < start, "recovery empties a log only if all its records are deleted");
     await this.#remove(this.#segments.splice(0));
     this.#producers.clear();
     this.#lacksBase = true;

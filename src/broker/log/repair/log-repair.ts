@@ -236,7 +236,6 @@ export class LogRepair {
     { dropsUnreadable = false } = {},
   ): Promise<SpliceReport> {
     return this.#rewrite(this.#marks.segmentAt(base), async (rewrite, found) => {
-      await rewrite.reserveName();
       const saveProducers = (at: number) => saveDeletedProducers(this.parts, at, producers, rewrite.check);
       const splice = new Splice(rewrite, source, saveProducers);
       const { segment, unfilled, ...fetched } = await splice.run(found, dropsUnreadable);

@@ -2,12 +2,12 @@
  * Writes a new copy of a corrupt segment, from its intact batches and replacements for the others. The copy is swapped
  * in as in compaction, so a crash leaves either the old or the new segment.
  */
+import { assert } from "../../../platform/base/assert.js";
 import { HEADER_BYTES, isIntact, readBatchHeader, sizeAt, splitBatches } from "../../../protocol/records/batch.js";
 import { CleanedSegment } from "../compact/cleaned-segment.js";
 import { swapIn } from "../compact/swap.js";
 import type { CompactionParts } from "../compact/types.js";
 import { segmentName } from "../files/file-names.js";
-import { writeMarkerFile } from "../files/small-files.js";
 import { findAborted } from "../read/find-aborted.js";
 import { READ_MAX_BYTES } from "../read/pooled-buffer-reads.js";
 import { unlessCorrupt } from "../read/sync-or-async-search.js";
@@ -26,14 +26,16 @@ export class SegmentRewrite {
   readonly #open = { retire: () => this.#cleaned?.close() };
 
   /**
-   * @param segment must be sealed and synced
    * @param check throws if the log has changed, so that the rewrite is obsolete
    */
   constructor(
     readonly parts: CompactionParts,
     readonly segment: Segment,
     readonly check: () => void,
-  ) {}
+  ) {
+    check();
+    assert(segment.sealed && segment.next <= parts.state.durableEnd, "only a sealed and synced segment is rewritten");
+  }
 
   /** The end offset of the written batches. */
   get next(): number {
@@ -42,21 +44,6 @@ export class SegmentRewrite {
 
   get bytes(): number {
     return this.#cleaned?.segment.bytes ?? 0;
-  }
-
-  /**
-   * Creates an empty file in place of a missing oldest one. After a crash and a rollback, version 0.5.0 takes that for
-   * corruption, whereas it would adopt the next file as its log start.
-   */
-  async reserveName(): Promise<void> {
-    const { state, services, files, taskQueue } = this.parts;
-    const { base, file } = this.segment;
-    if (state.segments[0] !== this.segment || !file.isMissing) return;
-    await taskQueue.run(async () => {
-      this.check();
-      if (!(await services.disk.exists(file.path)))
-        await writeMarkerFile(services.disk, files.directory, segmentName(base, "log"));
-    });
   }
 
   /** Copies the batches before `range`, or all remaining ones. @throws LogError "corrupt-batch" */
@@ -72,7 +59,7 @@ export class SegmentRewrite {
       const whole = splitBatches(chunk).end.at;
       const isLarge = whole === 0 && chunk.length >= HEADER_BYTES && sizeAt(chunk) > chunk.length;
       const batches = isLarge ? await read(Math.min(sizeAt(chunk), end - this.#position)) : chunk.subarray(0, whole);
-      this.#verify(batches);
+      this.#verify(batches, range?.base);
       await this.write(batches);
       this.#position += batches.length;
     }
@@ -80,22 +67,23 @@ export class SegmentRewrite {
   }
 
   /** Copies a batch whose leader epoch is in doubt, so that it stays in doubt. @throws LogError "corrupt-batch" */
-  async copyDoubted({ from, to }: FoundCorruption): Promise<void> {
+  async copyDoubted({ from, to, next }: FoundCorruption): Promise<void> {
     const { parts, segment, lastEpoch } = this;
     const batch = Buffer.alloc(to - from);
     await withoutPlaceholders(parts.state, segment, to, (file) => file.read(from, batch));
-    this.#verify(batch);
+    this.#verify(batch, next);
     await this.write(batch);
     this.lastEpoch = lastEpoch;
   }
 
-  /** The disk may have altered more batches since the scan. */
-  #verify(batches: Uint8Array): void {
+  /** The disk may have altered more batches since the scan. No checksum covers a base offset, so `limit` bounds it. */
+  #verify(batches: Uint8Array, limit = Infinity): void {
+    const end = Math.min(limit, this.segment.next);
     const { spans } = splitBatches(batches);
     let { next } = this;
     const isValid = ({ position, bytes }: (typeof spans)[number]) => {
       const { baseOffset, lastOffset } = readBatchHeader(batches, position);
-      if (!isIntact(batches, position, bytes) || baseOffset < next || lastOffset >= this.segment.next) return false;
+      if (!isIntact(batches, position, bytes) || baseOffset < next || lastOffset >= end) return false;
       next = lastOffset + 1;
       return true;
     };
@@ -135,8 +123,10 @@ export class SegmentRewrite {
   async commit(options: { readonly next: number; readonly lacksAborted: boolean; onSwap(): void }): Promise<Segment> {
     const { parts, segment } = this;
     const { services, state, files, taskQueue } = parts;
-    const cleaned = this.#cleaned as CleanedSegment; // every rewrite has a batch
+    const cleaned = this.#cleaned;
     const { next } = options;
+    assert(cleaned !== null, "a rewrite has a batch");
+    assert(this.#position >= segment.written, "every intact batch is copied before the segment is replaced");
     const aborted = await services.searches.later(unlessCorrupt(findAborted([segment], segment.base, Infinity)));
     cleaned.addAborted((aborted ?? []).filter(({ lastOffset }) => lastOffset < next));
     cleaned.segment.lacksAborted = options.lacksAborted || aborted === null;

@@ -4,6 +4,7 @@
  *   before   | batch |▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒| batch |
  *   after    | batch | fetched |▒▒▒| fetched | batch |
  */
+import { assert } from "../../../platform/base/assert.js";
 import { FIELD_AT, HEADER_BYTES, readBatchHeader, splitBatches, stampBase } from "../../../protocol/records/batch.js";
 import type { EpochStart } from "../leader-epoch-cache.js";
 import { placeholderFor, type CorruptRange } from "../recover/corrupt-range.js";
@@ -99,6 +100,12 @@ export class Splice {
     for await (const batches of this.source(range)) {
       const headers = splitBatches(batches).spans.map(({ position }) => readBatchHeader(batches, position));
       const base = headers[0]?.baseOffset ?? range.base;
+      // The source has checked both (replication/repair/assess-reply.ts). Only the oldest batch may begin earlier.
+      assert(rewrite.bytes === 0 || base >= rewrite.next, "fetched batches follow those that are kept");
+      assert(
+        headers.every(({ lastOffset }) => lastOffset < range.next),
+        "fetched batches end within the corrupt range",
+      );
       if (base > Math.max(rewrite.next, range.base) && !range.isDoubted) {
         await this.#fillDeleted(range, base);
         await this.#leaveCorrupt(range, base);

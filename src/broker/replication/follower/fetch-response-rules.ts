@@ -39,7 +39,7 @@ export type FollowerStep =
   /** Remove all records and epoch entries starting at `to`, then fetch again. */
   | { readonly do: "truncate"; readonly to: number }
   /**
-   * Quarantine the log starting at `from` and fetch it again. Either the leader can supply the affected records, or
+   * Discard the log starting at `from` and fetch it again. Either the leader can supply the affected records, or
    * none of them are committed.
    */
   | { readonly do: "set-aside"; readonly from: number }

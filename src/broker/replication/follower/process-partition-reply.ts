@@ -1,6 +1,6 @@
 /**
  * Applies the leader's response to one partition's log, as fetch-response-rules.ts decides: appends, truncates,
- * quarantines corrupt batches, or resets the log.
+ * discards corrupt batches, or resets the log.
  */
 import { hasRecords } from "../../../controller/metadata/tier-table.js";
 import { epoch as toEpoch, offset as toOffset, offset, type Epoch } from "../../../platform/base/branded-id-types.js";
@@ -96,7 +96,7 @@ export function processPartitionReply(
       world.events.notePartition(log, { kind: "damage-refetched", offset: step.from });
       world.logger.warn(
         { ...where, damagedAt: step.from },
-        "corrupt records found: quarantined the log from this offset, fetching the records again",
+        "corrupt records found: truncated the log at this offset, fetching the records again",
       );
       return replica.exclusively(() => log.truncateTo(toOffset(step.from)));
     case "start-within-batch":

@@ -53,9 +53,8 @@ export type Answer =
   | { readonly is: "compacted"; readonly isIntact: boolean; readonly end: number }
   /** It has batches that may be ours, but they are not known to be committed. */
   | { readonly is: "uncommitted" }
-  /** Its build cannot be asked. */
-  | { readonly is: "outdated" }
-  | { readonly is: "silent" };
+  /** `isDown`: the broker is fenced or its disk has failed, so it was not asked. */
+  | { readonly is: "silent"; readonly isDown?: true };
 
 export function assessReply(wanted: Wanted, reply: RepairReply | null): Answer {
   if (reply === null) return { is: "silent" };

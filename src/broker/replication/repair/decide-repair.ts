@@ -27,20 +27,24 @@ export interface RepairFacts {
   /** Why this replica cannot replace its batches, whatever the others have. */
   readonly failure: "no-space" | "unreadable" | "unlocated" | null;
   readonly highWatermark: number;
+  /** A hole below this offset is no torn write: the records were committed, and this replica had synced them. */
+  readonly syncedEnd: number;
   /** The compaction mark. Only committed offsets lie below it. */
   readonly compactedTo: number;
   /** The bucket has the offsets below this one. */
   readonly tieredEnd: number;
+  /** Whether the last attempt to read a gap from the bucket has failed. */
+  readonly hasBucketFailed?: boolean;
   /** The first corrupt offset that may be a torn write. An elected replica does not lead until there is none. */
   readonly tornFrom: number | null;
   /** Whether the batch at `tornFrom` may have a valid checksum, with only its leader epoch in doubt. */
   readonly isTornDoubted?: boolean;
-  /** The ISR and the ELR. */
+  /** The replicas that may have all committed records. */
   readonly eligible: readonly NodeId[];
   /** The replicas that have all committed records, and whose recovery has discarded nothing. */
   readonly complete: readonly NodeId[];
-  /** The ELR members that have not crashed since their logs were last compared. */
-  readonly checkedElr: readonly NodeId[];
+  /** Those of them that have not crashed since their logs were last compared. */
+  readonly checked: readonly NodeId[];
   /** The ELR members that have fetched up to the high watermark, and every record that this leader can still read. */
   readonly caughtUpElr: readonly NodeId[];
   readonly isOnlyReplica: boolean;
@@ -76,11 +80,11 @@ export function decideRepair(facts: RepairFacts): RepairStep {
   return facts.tornFrom === null ? asLeader(facts) : asElected(facts, facts.tornFrom);
 }
 
-/** Whether a leader's decision depends on a replica that has not answered conclusively. A torn write always does. */
-export function awaitsAnswer({ gaps, isr, tornFrom }: Pick<RepairFacts, "gaps" | "isr" | "tornFrom">): boolean {
+/** Whether a leader's decision depends on a replica that has not answered conclusively. */
+export function awaitsAnswer({ gaps, isr }: Pick<RepairFacts, "gaps" | "isr">): boolean {
   const isAwaited = ([id, { is }]: readonly [NodeId, Answer]) =>
     isr.includes(id) && (is === "silent" || is === "uncommitted");
-  return gaps.some(({ answers }) => tornFrom !== null || [...answers].some(isAwaited));
+  return gaps.some(({ answers }) => [...answers].some(isAwaited));
 }
 
 /**
@@ -99,11 +103,13 @@ function isLost({ is }: Answer): boolean {
 
 /**
  * A truncation also discards the intact batches after the hole. Either the hole is not committed, and then neither are
- * they, or another replica must have them.
+ * they, or another replica must have them. As in the election, no timer decides. A replica that is down and need not be
+ * awaited counts as one that lacks the records (`isDispensable`).
  */
 function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
-  const { acceptsLoss, complete, tieredEnd } = facts;
-  const truncate = (resigns: boolean): RepairStep => ({ do: "truncate", to: tornFrom, resigns });
+  const { acceptsLoss, tieredEnd, syncedEnd } = facts;
+  const truncate = (resigns: boolean): RepairStep =>
+    tornFrom < syncedEnd && !acceptsLoss ? { do: "keep", to: syncedEnd } : { do: "truncate", to: tornFrom, resigns };
   const isNowhere = facts.isOnlyReplica && facts.isTornDoubted !== true;
   if (facts.failure !== null) return isNowhere || acceptsLoss ? truncate(true) : { do: "hand-over", from: tornFrom };
   const gap = facts.gaps.find(({ base }) => base === tornFrom);
@@ -112,20 +118,32 @@ function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
   if (skip !== null) return skip;
   const answers = [...gap.answers.values()];
   const lacks = ({ is }: Answer) => is === "absent" || is === "corrupt";
-  const endsBefore = (answer: Answer | undefined) => answer?.is === "absent" && answer.isBehind === true;
-  const isUncommitted = gap.base >= tieredEnd && complete.some((id) => endsBefore(gap.answers.get(id)));
-  if ((acceptsLoss || isUncommitted) && facts.waitedMs >= HANDOVER_AFTER_MS)
-    return truncate(!answers.every((answer) => lacks(answer) || answer.is === "silent"));
-  if (gap.base < tieredEnd) return { do: "use-bucket", from: gap.base, to: Math.min(gap.next, tieredEnd) };
+  if (gap.base < tieredEnd && !(acceptsLoss && facts.hasBucketFailed === true))
+    return { do: "use-bucket", from: gap.base, to: Math.min(gap.next, tieredEnd) };
+  if (answers.some((answer) => answer.is === "silent" && answer.isDown !== true)) return WAIT;
   // An eligible replica that has other batches there may be right, because a flipped bit may have raised our epoch.
   const differs = (answer: Answer | undefined) => answer?.is === "absent" && answer.isBehind !== true;
   if (answers.every(lacks)) return truncate(facts.eligible.some((id) => differs(gap.answers.get(id))));
+  if (acceptsLoss || isUncommitted(facts, gap))
+    return truncate(!answers.every((answer) => lacks(answer) || answer.is === "silent"));
   const ends = answers.flatMap((answer) => (answer.is === "compacted" ? [answer.end] : []));
   if (ends.length === 0 || !answers.every((answer) => isLost(answer) || answer.is === "compacted")) return WAIT;
   // A compacted log supplies no parts, but it can fetch our later batches, and then take over. If none reaches the end
   // of the hole, that end is not committed, unless our own compaction has removed it.
   const mayBeCommitted = Math.max(facts.compactedTo, ...ends) >= gap.next;
-  return mayBeCommitted && !acceptsLoss ? { do: "keep", to: gap.next } : truncate(true);
+  return mayBeCommitted ? { do: "keep", to: gap.next } : truncate(true);
+}
+
+/**
+ * Whether a replica that has all committed records ends before the hole. A crash may have shortened a log unnoticed, so
+ * such a log needs a second one to confirm it.
+ */
+function isUncommitted({ complete, checked, syncedEnd }: RepairFacts, { base, answers }: Gap): boolean {
+  const behind = complete.filter((id) => {
+    const answer = answers.get(id);
+    return answer?.is === "absent" && answer.isBehind === true;
+  });
+  return base >= syncedEnd && (behind.length > 1 || behind.some((id) => checked.includes(id)));
 }
 
 /**
@@ -134,7 +152,8 @@ function asElected(facts: RepairFacts, tornFrom: number): RepairStep {
  * no other replica may have the records. If its recovery has discarded data, it must also have all our intact records.
  */
 function blocksEligible(facts: RepairFacts, { base, next, answers }: Gap): boolean {
-  const { complete, checkedElr, caughtUpElr, highWatermark } = facts;
+  const { complete, checked, isr, caughtUpElr, highWatermark } = facts;
+  const checkedElr = checked.filter((id) => !isr.includes(id));
   const isBlocked = (answer: Answer | undefined) =>
     answer?.is === "compacted"
       ? answer.isIntact && answer.end >= highWatermark && answer.end < next
@@ -151,7 +170,6 @@ function asLeader(facts: RepairFacts): RepairStep {
   if (first === undefined) return WAIT;
   const mayServe = (answer: Answer | undefined) =>
     answer?.is === "absent" || // the batch is not committed, and this replica can never replicate it
-    answer?.is === "outdated" ||
     (answer?.is === "compacted" && answer.isIntact) ||
     ((answer?.is === "silent" || answer?.is === "uncommitted") && waitedMs >= HANDOVER_AFTER_MS);
   if (gaps.some(({ answers }) => isr.some((id) => mayServe(answers.get(id))))) return { do: "report-loss" };
@@ -163,8 +181,7 @@ function asLeader(facts: RepairFacts): RepairStep {
   // be elected, and would write new records at offsets that consumers have already skipped.
   if (first.isMissingOldest && [...first.answers.values()].every(isLost))
     return { do: "raise-start", to: first.next, cause: "missing-files" };
-  const maySupply = (answer: Answer) =>
-    answer.is === "compacted" ? answer.isIntact : !isLost(answer) && answer.is !== "outdated";
+  const maySupply = (answer: Answer) => (answer.is === "compacted" ? answer.isIntact : !isLost(answer));
   const isExpected = gaps.some(({ answers }) => [...answers.values()].some(maySupply));
   return { do: "wait", isExpected };
 }

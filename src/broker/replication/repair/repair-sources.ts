@@ -1,7 +1,7 @@
 /** Asks a partition's other replicas for the batches of corrupt ranges, and notes what none of them supplies. */
 import type { Coordination } from "../../../controller/coordination/broker-facing-interface.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
-import { REPLICA_REPAIR_LEVEL } from "../../../controller/metadata/records.js";
+import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import { offset as toOffset, type NodeId } from "../../../platform/base/branded-id-types.js";
 import type { World } from "../../../platform/world/world.js";
 import { readBatchHeader } from "../../../protocol/records/batch.js";
@@ -21,8 +21,10 @@ export interface RepairSourcesParts {
   readonly self: NodeId;
   readonly image: Coordination["image"];
   readonly partition: PartitionImage;
-  readonly client: RepairClient | null;
+  readonly client: RepairClient;
   readonly bucket: BucketProducers;
+  /** Whether an elected replica need not wait for this one while it is down, to settle a hole at this offset. */
+  isDispensable(id: NodeId, offset: number): boolean;
   readonly logger: World["logger"];
 }
 
@@ -114,10 +116,9 @@ export class RepairSources {
 
   /**
    * Has the leader read everything that this replica would discard to fetch it again.
-   * @returns whether the leader's copy is intact, or the leader cannot be asked
+   * @returns whether the leader's copy is intact
    */
   async verify(leader: NodeId, from: number): Promise<boolean> {
-    if (this.#obstacle(leader)?.is === "outdated") return true;
     return await this.#verifyOn(leader, from, () => true);
   }
 
@@ -140,7 +141,7 @@ export class RepairSources {
     const upTo = log.end;
     for (let offset = from; offset < upTo;) {
       const query = { topicId, partition, offset, upTo, verifiesOnly: true, anchorOffset: upTo - 1 };
-      const reply = (await this.parts.client?.ask(id, query)) ?? null;
+      const reply = await this.parts.client.ask(id, query);
       if (reply === null || reply.isCorrupt || reply.corruptEnd > from || !isComplete(reply)) return false;
       if (offset >= reply.end) break;
       offset = Math.max(reply.next, reply.localStart, offset + 1);
@@ -163,7 +164,7 @@ export class RepairSources {
     for (const id of this.#peers) {
       const obstacle = this.#obstacle(id);
       if (obstacle !== null && obstacle.is !== "silent") continue;
-      const reply = obstacle === null ? await this.parts.client?.ask(id, { ...query, wantsProducers: true }) : null;
+      const reply = obstacle === null ? await this.parts.client.ask(id, { ...query, wantsProducers: true }) : null;
       const point = reply?.records == null ? null : decodeResumePoint(reply.records);
       if (point?.offset === offset) return point;
       const mayCommit = reply != null && reply.highWatermark < offset && reply.end >= offset;
@@ -223,11 +224,15 @@ export class RepairSources {
     const query = { topicId, partition, offset, upTo, verifiesOnly: offset < wanted.compactedTo, anchorOffset };
     const answers = new Map<NodeId, Answer>();
     for (const id of this.#peers) {
-      let answer = this.#obstacle(id) ?? assessReply(wanted, (await this.parts.client?.ask(id, query)) ?? null);
+      let answer = this.#obstacle(id) ?? assessReply(wanted, await this.parts.client.ask(id, query));
+      if (answer.is === "silent") this.#silent.add(id);
+      if (answer.is === "silent" && this.#isDown(id))
+        answer = this.parts.isDispensable(id, offset)
+          ? { is: "absent", isBehind: true }
+          : { is: "silent", isDown: true };
       if (wanted.takesUnknownEpoch === true || wanted.takesUncommitted === true)
         answer = await this.#withoutRetried(answer, upTo);
       answers.set(id, answer);
-      if (answer.is === "silent") this.#silent.add(id);
       if (answer.is !== "batches") continue;
       this.used.add(id);
       this.#peers = [id, ...this.#peers.filter((other) => other !== id)];
@@ -249,7 +254,12 @@ export class RepairSources {
   #obstacle(id: NodeId): Answer | null {
     const broker = this.parts.image.broker(id);
     if (broker === null || broker.unregistered === true) return { is: "absent" };
-    if (broker.fenced || this.#silent.has(id)) return { is: "silent" };
-    return this.parts.client === null || broker.features.max < REPLICA_REPAIR_LEVEL ? { is: "outdated" } : null;
+    return broker.fenced || this.#silent.has(id) ? { is: "silent" } : null;
+  }
+
+  /** Whether a replica that has not answered is not about to. A full disk may have been unable to create the log. */
+  #isDown(id: NodeId): boolean {
+    const condition = conditionOf(this.parts.partition, id);
+    return this.parts.image.broker(id)?.fenced === true || condition === "offline" || condition === "full";
   }
 }

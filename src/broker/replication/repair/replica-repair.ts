@@ -1,7 +1,8 @@
 /** Repairs one replica, in rounds, until it has no corrupt range. decide-repair.ts decides what happens in between. */
-import { isUnchecked, standingOf } from "../../../controller/metadata/replica-standing.js";
+import { eligibleReplicas, isUnchecked, standingOf } from "../../../controller/metadata/replica-standing.js";
 import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import { topicSettingText } from "../../../controller/metadata/topic-settings.js";
+import { assert } from "../../../platform/base/assert.js";
 import { offset, type NodeId } from "../../../platform/base/branded-id-types.js";
 import type { Semaphore } from "../../../platform/base/semaphore.js";
 import { Signal } from "../../../platform/world/signal.js";
@@ -56,6 +57,9 @@ export class ReplicaRepair {
   #failure: { readonly cause: keyof typeof RETRY_MS; readonly untilMs: number } | null = null;
   /** Whether the last attempt began on a full disk. If the attempt itself fills the disk, it has to wait longer. */
   #beganWithoutSpace = false;
+  #hasBucketFailed = false;
+  /** Those that were eligible before this replica's election, which may have ended that although it does not lead yet. */
+  #eligibleBefore: readonly NodeId[] = [];
   #lastLogged = "";
   readonly #sinceMs: number;
 
@@ -74,6 +78,10 @@ export class ReplicaRepair {
   wake(): void {
     this.#hasNews = true;
     this.#news.notify();
+  }
+
+  onAssigned(partition: PartitionImage): void {
+    if (partition.leader !== this.parts.nodeId) this.#eligibleBefore = eligibleReplicas(partition);
   }
 
   stop(): void {
@@ -218,6 +226,7 @@ export class ReplicaRepair {
         return this.#refetch(segments, sources);
       case "use-bucket": {
         const end = (await this.parts.tier?.confirmUploaded(replica, step.to)) ?? 0;
+        this.#hasBucketFailed = end <= step.from;
         // A lost object may end the confirmed offsets before the gap. Deleting those would repair nothing.
         if (end <= step.from || replica.role !== role || replica.busy) return log.start > start ? "progress" : "wait";
         if (role.name === "offline") replica.raiseHighWatermark(Math.min(end, log.end)); // uploaded, so committed
@@ -226,6 +235,8 @@ export class ReplicaRepair {
       }
       case "raise-start":
         if (step.cause === "peer") replica.raiseHighWatermark(step.to); // only committed records are deleted
+        assert(step.cause !== "missing-files" || role.name === "leader", "only a leader skips missing files");
+        assert(step.cause === "missing-files" || step.to <= replica.highWatermark, "deleted records are committed");
         if (step.cause === "leader" || step.cause === "peer") await log.raiseStart(offset(Math.min(step.to, log.end)));
         else await skipMissingFiles(world, replica, step.to, partition);
         return log.start > start ? "progress" : "wait";
@@ -255,16 +266,18 @@ export class ReplicaRepair {
   async #truncateTorn(to: number, resigns: boolean): Promise<"progress" | "wait"> {
     const { replica, world } = this;
     const { topic, partition, log } = replica;
+    assert(replica.role.name === "offline", "a torn write is truncated before the replica leads");
+    assert(to >= this.#syncedEnd || this.#acceptsLoss, "only an unclean election truncates committed records");
     world.logger.warn({ topic, partition, from: log.end, to }, "truncating a write that a power loss has torn");
     if (resigns) replica.declinedEpoch = replica.epoch;
-    await replica.exclusively(() => log.truncateTo(offset(to)));
+    await replica.exclusively(() => log.truncateTorn(offset(to)));
     if (resigns) replica.reportLoss();
     return log.end > to ? "wait" : "progress";
   }
 
   #facts({ gaps: all, parts: { partition } }: RepairSources): RepairFacts {
-    const { topic, role, log, tier, highWatermark } = this.replica;
-    const { nodeId: self, coordination, defaults } = this.parts;
+    const { role, log, tier, highWatermark } = this.replica;
+    const { nodeId: self, coordination } = this.parts;
     const isComplete = (id: NodeId) => standingOf(partition, id) !== "discarded";
     const isCaughtUp = (id: NodeId) => {
       const follower = role.name === "leader" ? role.view.followers.get(id) : undefined;
@@ -277,7 +290,7 @@ export class ReplicaRepair {
     const { tornFrom } = log.repair;
     const hasRole = role.name !== "offline" || (partition.leader === self && tornFrom !== null);
     const gaps = all.filter(({ base }) => base >= log.start && log.repair.intactFrom(base) > base);
-    const eligible = [...partition.isr, ...partition.elr];
+    const listed = [...partition.isr, ...partition.elr];
     const known = { isr: partition.isr, gaps, tornFrom };
     const nowMs = this.world.clock.nowMs();
     this.#awaitedSinceMs = partition.leader === self && awaitsAnswer(known) ? (this.#awaitedSinceMs ?? nowMs) : null;
@@ -290,14 +303,32 @@ export class ReplicaRepair {
       highWatermark,
       compactedTo: log.compactedTo,
       tieredEnd: tier?.row.end ?? 0,
-      eligible,
-      complete: eligible.filter(isComplete),
-      checkedElr: partition.elr.filter((id) => !isUnchecked(partition, id)),
+      syncedEnd: this.#syncedEnd,
+      hasBucketFailed: this.#hasBucketFailed,
+      eligible: this.#eligible(partition),
+      complete: listed.filter(isComplete),
+      checked: listed.filter((id) => !isUnchecked(partition, id)),
       caughtUpElr: partition.elr.filter(isCaughtUp),
       isOnlyReplica: partition.replicas.length === 1,
-      acceptsLoss: topicSettingText(coordination.image, topic, "unclean.leader.election.enable", defaults) === "true",
+      acceptsLoss: this.#acceptsLoss,
       waitedMs: nowMs - (this.#awaitedSinceMs ?? nowMs),
     };
+  }
+
+  get #acceptsLoss(): boolean {
+    const { coordination, defaults } = this.parts;
+    return (
+      topicSettingText(coordination.image, this.replica.topic, "unclean.leader.election.enable", defaults) === "true"
+    );
+  }
+
+  /** A non-durable topic commits records before they are synced, so a power loss may tear those too. */
+  get #syncedEnd(): number {
+    return this.replica.rules.durable ? this.replica.highWatermark : 0;
+  }
+
+  #eligible(partition: PartitionImage): readonly NodeId[] {
+    return [...new Set([...eligibleReplicas(partition), ...this.#eligibleBefore])];
   }
 
   /**
@@ -319,21 +350,25 @@ export class ReplicaRepair {
     const { nodeId: self, coordination, repairClient } = this.parts;
     const partition = this.#partition();
     if (partition === null || this.#isStopped) return null;
-    const ask = (client: RepairClient): RepairClient => ({
+    const client: RepairClient = {
       ask: (to: NodeId, query) =>
         new Promise<RepairReply | null>((resolve, reject) => {
           this.#abandonQuery = () => resolve(null);
           if (this.#isStopped) resolve(null);
-          else client.ask(to, query).then(resolve, reject);
+          else repairClient.ask(to, query).then(resolve, reject);
         }),
-    });
-    const client = repairClient === undefined ? null : ask(repairClient);
+    };
     return new RepairSources(this.replica, {
       self,
       image: coordination.image,
       partition,
       client,
       bucket: this.#bucket,
+      // min.insync.replicas says on how many disks the user relies, unless the hole is known to be committed.
+      isDispensable: (id, at) =>
+        partition.leader === self &&
+        at >= (this.replica.log.repair.tornFrom ?? Infinity) &&
+        (this.#acceptsLoss || (at >= this.#syncedEnd && !this.#eligible(partition).includes(id))),
       logger: this.world.logger,
     });
   }
@@ -361,8 +396,7 @@ export class ReplicaRepair {
     const { awaited, tornFrom } = log.repair;
     if (step.do === "wait" && this.world.clock.nowMs() - this.#sinceMs < BACKOFF.maxMs) return; // peers may be starting
     const replicas = Object.fromEntries(Array.from(gap?.answers ?? [], ([id, { is }]) => [id, is]));
-    const isUsual =
-      gap?.base === tornFrom && Object.values(replicas).every((is) => is !== "silent" && is !== "outdated");
+    const isUsual = gap?.base === tornFrom && Object.values(replicas).every((is) => is !== "silent");
     if ((gap === undefined || isUsual) && awaited.length === 0) return;
     const fields = gap === undefined ? { awaited } : { from: gap.base, to: gap.next, replicas };
     const key = JSON.stringify([step, fields]);

@@ -50,6 +50,7 @@ export class ReplicaRepairs {
     const to = partition.replicas.length > 1 ? null : repair.missingOldestEnd;
     if (to !== null) this.world.own(skipMissingFiles(this.world, replica, to, partition), "skipping missing files");
     this.#wake(replica);
+    this.#running.get(replica)?.repair.onAssigned(partition);
   }
 
   async serve(query: RepairQuery): Promise<RepairReply | null> {

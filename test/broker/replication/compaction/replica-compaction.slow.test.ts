@@ -1,5 +1,5 @@
 /** When brokers compact which logs, and when they may remove tombstones. */
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { Uuid } from "../../../../src/platform/base/branded-id-types.js";
 import type { CompactionBacklog } from "../../../../src/broker/log/compact/log-compaction.js";
 import { buildBatch } from "../../../../src/protocol/records/build-batch.js";
@@ -168,6 +168,12 @@ describe("brokers", () => {
     for (let i = 0; i < 60; i++) await put(topicId, `k${i % 3}`, `${i}`);
     await cluster.until(() => cluster.state(2).durableEnd === 60, "both have all");
     const { coordination, world } = cluster.broker(2);
+    // Until the leader has compacted its log, it could repair the batch in place.
+    const { repairs } = cluster.broker(1).manager;
+    const serve = repairs.serve.bind(repairs);
+    vi.spyOn(repairs, "serve").mockImplementation((query) =>
+      (held(1)?.log.compactedTo ?? 0) > 0 ? serve(query) : Promise.resolve(null),
+    );
     for (const times of [1, 2]) {
       const file = world.disk.open(`data/t-0/${"0".repeat(20)}.log`);
       file.writeAt(100, [Buffer.from("damage")]);

@@ -286,12 +286,44 @@ describe("an elected replica with a hole after a power loss", () => {
     expect(await stage.write(1)).toBe(2);
   });
 
-  test.each(["that replica is unregistered", "unclean elections are enabled"])("truncates once %s", async (how) => {
-    const { stage, leader, other } = await elected();
+  test("truncates once unclean elections are enabled, and quarantines the batches after the hole", async () => {
+    const { stage, leader } = await elected();
     expect(stage.replica(leader).log.end).toBe(4);
-    if (how.includes("unclean")) await stage.alter({ "unclean.leader.election.enable": "true" });
-    else await stage.withClient(3, (client) => unregisterBroker(client, other));
+    await stage.alter({ "unclean.leader.election.enable": "true" });
     await stage.leads(leader);
     expect(await stage.write(1)).toBe(leader);
+    expect(quarantinedOn(stage, leader)).not.toEqual([]);
   });
+
+  test("keeps the batches after a committed hole once that replica is unregistered", async () => {
+    const { stage, leader, other } = await elected();
+    await stage.withClient(3, (client) => unregisterBroker(client, other));
+    await stage.leads(leader);
+    expect([stage.replica(leader).log.end, stage.replica(leader).corruptFrom]).toEqual([4, leader]);
+  });
+
+  test("that is the only eligible replica does not wait for the one that is down", async () => {
+    const stage = await TieredStage.make({ ...UNTIERED, "min.insync.replicas": "1" }, [1, 2]);
+    await stage.write(1);
+    await stop(stage, 2);
+    await stage.inSync(1);
+    await stage.write(3);
+    await suspect(stage, 1, "2");
+    await stop(stage, 1);
+    removeSnapshots(stage, 1);
+    const { disk } = stage.cluster.node(1).machine;
+    for (const path of disk.durablePaths()) if (path.endsWith("/replication-offset-checkpoint")) disk.tree.unlink(path);
+    flip(stage, 1, 0, 2);
+    await start(stage, 1);
+    const readyMs = stage.sim.nowMs;
+    await stage.leads(1);
+    expect(stage.sim.nowMs - readyMs).toBeLessThan(3_000);
+    expect(await stage.write(1)).toBe(2);
+  });
+
+  const quarantinedOn = (stage: TieredStage, id: number) =>
+    stage.cluster
+      .node(id)
+      .machine.disk.durablePaths()
+      .filter((path) => path.endsWith(".damaged"));
 });

@@ -152,12 +152,10 @@ describe("while the third broker is down, a torn ineligible log keeps the record
     expect(await values()).toEqual(VALUES);
   });
 
-  test("and waits for that broker if only it can fill a later hole", async () => {
-    const { c } = await afterOutage((batches) => batches.with(1, torn(batches[1])).with(4, torn(batches[4])));
-    await stage.sim.sleep(60_000);
-    await stage.startNode(c);
-    await stage.inSync(3);
-    expect(await values()).toEqual(VALUES);
+  test("up to a hole that only that ineligible broker could fill", async () => {
+    await afterOutage((batches) => batches.with(1, torn(batches[1])).with(4, torn(batches[4])));
+    await stage.inSync(2);
+    expect(await values()).toEqual(VALUES.slice(0, 4));
   });
 });
 

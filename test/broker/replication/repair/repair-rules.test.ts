@@ -78,16 +78,16 @@ describe("a range that no replica has supplied", () => {
   const OLDEST = { isMissingOldest: true };
   const TORN = { tornFrom: 10, isr: [SELF] };
   const [VOUCHED, UNCLEAN] = [
-    { ...TORN, complete: [SECOND] },
+    { ...TORN, complete: [SECOND], checked: [SECOND] },
     { ...TORN, acceptsLoss: true },
   ];
   const ABSENT: Answer = { is: "absent" };
   const BEHIND: Answer = { is: "absent", isBehind: true };
   const FAILED = { ...TORN, failure: "no-space" } as const;
   const CRASHED_ELR = { isr: [SELF], complete: [SELF, SECOND], highWatermark: 10 };
-  const ELR = { ...CRASHED_ELR, checkedElr: [SECOND] };
+  const ELR = { ...CRASHED_ELR, checked: [SECOND] };
   const CAUGHT_UP = { ...CRASHED_ELR, complete: [SELF], caughtUpElr: [SECOND] };
-  const DUE = HANDOVER_AFTER_MS;
+  const DOWN: Answer = { is: "silent", isDown: true };
   const truncate = (resigns: boolean) => ({ do: "truncate", to: 10, resigns });
   const compacted = (isIntact: boolean, end = 30): Answer => ({ is: "compacted", isIntact, end });
   const deleted = (start: number): Answer => ({ is: "deleted", next: 20, start });
@@ -122,7 +122,6 @@ describe("a range that no replica has supplied", () => {
     ],
     ["is not handed over to such a member while a replica is down", ABSENT, SILENT, CAUGHT_UP, wait(true)],
     ["is not handed over to an ineligible replica", ABSENT, ABSENT, { ...CRASHED_ELR, complete: [SELF] }, wait(false)],
-    ["is handed over to an older build", { is: "outdated" }, CORRUPT, {}, REPORT],
     ["is handed over to an intact compacted log", compacted(true), CORRUPT, {}, REPORT],
     ["stays if every compacted log is corrupt", compacted(false), compacted(false), {}, wait(false)],
     ["is handed over if the repair has failed", SILENT, SILENT, { failure: "no-space" }, REPORT],
@@ -140,7 +139,6 @@ describe("a range that no replica has supplied", () => {
       raise(20, "missing-files"),
     ],
     ["keeps the start while a replica is down", CORRUPT, SILENT, OLDEST, wait(true)],
-    ["keeps the start if a replica cannot be asked", CORRUPT, { is: "outdated" }, OLDEST, wait(false)],
     ["keeps the start if a compacted log has it", compacted(false), CORRUPT, OLDEST, wait(false)],
     ["is read from the bucket", deleted(0), deleted(0), { tieredEnd: 15 }, { do: "use-bucket", from: 10, to: 15 }],
     ["is truncated if it may be torn, and nobody has it", CORRUPT, { is: "absent" }, TORN, truncate(false)],
@@ -149,21 +147,43 @@ describe("a range that no replica has supplied", () => {
     ["is not skipped if only a part is deleted", deleted(19), CORRUPT, {}, wait(false)],
     ["is not skipped while a replica may have it", deleted(20), SILENT, TORN, wait(true)],
     ["is not truncated before all have answered", CORRUPT, SILENT, TORN, wait(true)],
-    ["is never truncated while it may be committed", CORRUPT, SILENT, { ...VOUCHED, waitedMs: 1e9 }, wait(true)],
-    ["is not truncated because an incomplete log lacks it", BEHIND, SILENT, { ...TORN, waitedMs: 1e9 }, wait(true)],
-    ["waits briefly if a complete log lacks it", BEHIND, SILENT, { ...VOUCHED, waitedMs: DUE - 1 }, wait(true)],
-    ["is then truncated", BEHIND, SILENT, { ...VOUCHED, waitedMs: DUE }, truncate(false)],
-    ["times out in an unclean election", CORRUPT, SILENT, { ...UNCLEAN, waitedMs: DUE }, truncate(false)],
+    ["is never truncated while it may be committed", CORRUPT, DOWN, { ...VOUCHED, waitedMs: 1e9 }, wait(true)],
+    ["is not truncated because an incomplete log lacks it", BEHIND, DOWN, { ...TORN, waitedMs: 1e9 }, wait(true)],
     [
-      "is not truncated because a complete log has other batches",
-      ABSENT,
+      "waits for a running replica even if a checked log lacks it",
+      BEHIND,
       SILENT,
       { ...VOUCHED, waitedMs: 1e9 },
       wait(true),
     ],
+    ["is truncated at once if a checked log lacks it", BEHIND, DOWN, VOUCHED, truncate(false)],
+    ["is not truncated because one crashed log lacks it", BEHIND, DOWN, { ...TORN, complete: [SECOND] }, wait(true)],
+    ["waits for a running replica in an unclean election", CORRUPT, SILENT, { ...UNCLEAN, waitedMs: 1e9 }, wait(true)],
+    [
+      "is not truncated because a complete log has other batches",
+      ABSENT,
+      DOWN,
+      { ...VOUCHED, waitedMs: 1e9 },
+      wait(true),
+    ],
     ["is not truncated while a replica has batches there", { is: "uncommitted" }, CORRUPT, TORN, wait(true)],
-    ["is not truncated while a replica cannot be asked", { is: "outdated" }, CORRUPT, TORN, wait(true)],
-    ["repeats an unclean election then", { is: "outdated" }, CORRUPT, { ...UNCLEAN, waitedMs: DUE }, truncate(true)],
+    ["repeats an unclean election then", { is: "uncommitted" }, CORRUPT, UNCLEAN, truncate(true)],
+    [
+      "is kept if nobody has it, but it was committed",
+      CORRUPT,
+      BEHIND,
+      { ...TORN, syncedEnd: 11 },
+      { do: "keep", to: 11 },
+    ],
+    ["is truncated at the high watermark", CORRUPT, BEHIND, { ...TORN, syncedEnd: 10 }, truncate(false)],
+    ["is truncated below it in an unclean election", CORRUPT, BEHIND, { ...UNCLEAN, syncedEnd: 11 }, truncate(false)],
+    [
+      "is truncated in an unclean election if the bucket fails",
+      ABSENT,
+      BEHIND,
+      { ...UNCLEAN, tieredEnd: 15, hasBucketFailed: true },
+      truncate(false),
+    ],
     [
       "repeats the election if an eligible log differs",
       ABSENT,
@@ -177,7 +197,7 @@ describe("a range that no replica has supplied", () => {
     ["repeats the election if every compacted log ends within it", compacted(true, 19), BEHIND, TORN, truncate(true)],
     ["is kept if compaction may have removed its end", compacted(true, 19), BEHIND, { ...TORN, compactedTo: 20 }, KEEP],
     ["repeats an unclean election if a compacted log has it", compacted(false), CORRUPT, UNCLEAN, truncate(true)],
-    ["is not truncated in a compacted log while a replica is down", compacted(true), SILENT, TORN, wait(true)],
+    ["is not truncated in a compacted log while a replica is down", compacted(true), DOWN, TORN, wait(true)],
     [
       "is not truncated if the bucket has it",
       deleted(0),
@@ -203,7 +223,8 @@ describe("a range that no replica has supplied", () => {
     const election = {
       eligible: [],
       complete: [],
-      checkedElr: [],
+      checked: [],
+      syncedEnd: 0,
       caughtUpElr: [],
       isOnlyReplica: false,
       acceptsLoss: false,
@@ -224,7 +245,8 @@ describe("a range that no replica has supplied", () => {
     const rest = {
       eligible: [],
       complete: [],
-      checkedElr: [],
+      checked: [],
+      syncedEnd: 0,
       caughtUpElr: [],
       isOnlyReplica: false,
       acceptsLoss: false,
