@@ -12,7 +12,7 @@ export const BEHIND = "this controller is behind the metadata quorum";
 /** Shorter than the default probe timeout of one second. */
 const DESCRIBE_MS = 500;
 
-/** Returns why this controller does not vote yet, or null if it votes or is a learner that only an operator promotes. */
+/** Returns why this controller does not vote yet, or null if it votes or only an operator may promote it. */
 export function missingVote(status: QuorumStatus): string | null {
   const { directoryId, standing, learners, behindMs = Infinity } = status;
   if (status.awaits !== null) return status.awaits;

@@ -27,7 +27,7 @@ function inHome(): string | undefined {
   }
 }
 
-/** Only the file's existence matters. It contains the directory's path for operators. @throws if it cannot be written */
+/** Only the file's existence matters. It contains the directory's path for operators. @throws on an I/O error */
 export function writeRecord(record: string, directory: string): void {
   const records = path.dirname(record);
   fs.mkdirSync(records, { recursive: true, mode: 0o700 });
