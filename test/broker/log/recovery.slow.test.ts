@@ -334,7 +334,7 @@ describe("restarts", () => {
     expect(log.recovery.lostBelowDurable).toBe(true);
   });
 
-  test("unreadable data after a failed sync is reported as a loss until the next write", async () => {
+  test("unreadable data after a failed sync is reported as a loss until the replica has a role", async () => {
     const disk = await syncFailed();
     disk.damage("data/sync-failed", () => Buffer.alloc(0));
     disk.damage(LOG, (content) => content.subarray(0, content.length - 1));
@@ -343,11 +343,11 @@ describe("restarts", () => {
     second.life.kill();
     const third = await reopened(disk);
     expect([third.log.end, third.log.recovery.lostBelowDurable]).toEqual([7, true]);
-    append(third.log);
-    await synced(third.log);
+    third.log.forgetLoss();
+    await third.log.saveForCheckpoint(); // queued after it
     third.life.kill();
     const fourth = await reopened(disk);
-    expect([fourth.log.end, fourth.log.recovery.lostBelowDurable]).toEqual([8, false]);
+    expect([fourth.log.end, fourth.log.recovery.lostBelowDurable]).toEqual([7, false]);
   });
 
   test("a sync that fails before a log was opened loses no data of that log", async () => {

@@ -207,7 +207,8 @@ test("an interrupted repair of the oldest segment resumes after a power loss", a
 });
 
 test.each([0, 100])("the log start passes a missing segment, whose file now has %i bytes", async (bytes) => {
-  const { path, disk, log } = await afterInterruptedRepair();
+  const { path, disk, log, life } = await afterInterruptedRepair();
+  life.view.open(path, { create: true }).close();
   disk.damage(path, () => Buffer.alloc(bytes));
   await log.deleteBelow(offset(log.segments[1]?.base ?? 0));
   expect(disk.node(path) ? disk.file(path).length : "deleted").toBe(bytes === 0 ? "deleted" : bytes);
