@@ -41,7 +41,6 @@ import { changed, changeEach, elected } from "./partition-change.js";
 import { finishedRecords } from "./reassign.js";
 import { cleanupDefaultConflict, tierRecords } from "./tier-settings.js";
 
-export { MIN_ISR };
 const UNCLEAN = "unclean.leader.election.enable";
 const SCHEMA_DEMANDS = ["confluent.key.schema.validation", "confluent.value.schema.validation"] as const;
 const TAKES_LETTERS = "errors.deadletterqueue.group.enable";

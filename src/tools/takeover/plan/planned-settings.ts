@@ -1,5 +1,5 @@
 /** The dynamic settings, ACLs, users and quotas of the first metadata image, and the resulting topic settings. */
-import { MIN_ISR } from "../../../controller/coordination/decide/configs.js";
+import { MIN_ISR } from "../../../controller/metadata/default-min-isr.js";
 import { listOf } from "../../../controller/metadata/parse-setting-value.js";
 import { internalTopicSettings } from "../../../controller/metadata/topic-name.js";
 import { topicSetting, type TopicSettingName } from "../../../controller/metadata/topic-settings.js";
