@@ -16,6 +16,9 @@ const BENCHMARKS = {
   "acks-one": {
     "acks-one": "records lost at acks=1 and the write pause after faults, also for Apache Kafka",
   },
+  outages: {
+    outages: "the time until writes resume after crashes and disk faults, also for Apache Kafka",
+  },
   "data-path": {
     "hot-paths": "throughput, CPU and latency of this build, and of others with --against",
     "in-turn": "the same for builds that take turns every 300 ms",

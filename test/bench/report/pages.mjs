@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as acksOne from "../acks-one/report.mjs";
+import * as outages from "../outages/report.mts";
 import { coldCases, markdown, plural, ratioOf, roundsText } from "./markdown.mjs";
 import { plot } from "./plot.mjs";
 import { ratioPlot } from "./ratio-plot.mjs";
@@ -12,6 +13,11 @@ export const ROOT = join(import.meta.dirname, "../../..");
 export const RESULTS = join(ROOT, "test/bench/results");
 const PAGE = "docs/concepts/performance.md";
 const GUARANTEES = "docs/concepts/guarantees.md";
+/** These scenarios have a table in another page. */
+const ELSEWHERE = new Map([
+  [acksOne.SCENARIO, { path: GUARANTEES, report: acksOne }],
+  [outages.SCENARIO, { path: "docs/reference/measurements.md", report: outages }],
+]);
 /** These scenarios have their own section in the page. All others share the last one. */
 const SECTIONS = ["steady", "production", "workloads", "failover-kill", "footprint", "start"];
 const PLOTS = { steady: "performance.svg", production: "performance-production.svg" };
@@ -67,7 +73,7 @@ export function whyUnpublishable(results) {
   if (results.rows.some((row) => row.failed)) return "a case failed";
   if (!["kontiki", "kafka"].every((system) => systemsOf(results).includes(system)))
     return "it does not compare Kontiki with Kafka";
-  if (results.rows[0].scenario === acksOne.SCENARIO && !acksOne.isComplete(results))
+  if (ELSEWHERE.get(results.rows[0].scenario)?.report.isComplete(results) === false)
     return "only some cases were measured";
   return null;
 }
@@ -162,12 +168,14 @@ export function generatedFiles(scenarios) {
     return `${image}${markdown(scenarios.get(name))}\nRepeat it with ${command}.`;
   };
   const page = SECTIONS.reduce((text, name) => replaceBlock(text, name, section(name)), read(PAGE));
-  const others = [...scenarios.keys()].filter((name) => ![...SECTIONS, acksOne.SCENARIO].includes(name)).sort();
+  const others = [...scenarios.keys()].filter((name) => ![...SECTIONS, ...ELSEWHERE.keys()].includes(name)).sort();
   const plotOf = (name) => (scenarios.has(name) ? plot(new Map([[name, scenarios.get(name)]])) : null);
   const ratios = headlinePlot(scenarios);
-  const losses = scenarios.get(acksOne.SCENARIO);
+  const tables = [...ELSEWHERE]
+    .filter(([name]) => scenarios.has(name))
+    .map(([name, { path, report }]) => [path, replaceBlock(read(path), name, report.markdown(scenarios.get(name)))]);
   return {
-    ...(losses && { [GUARANTEES]: replaceBlock(read(GUARANTEES), acksOne.SCENARIO, acksOne.markdown(losses)) }),
+    ...Object.fromEntries(tables),
     "README.md": replaceBlock(read("README.md"), "headline", headline(scenarios, ratios !== null)),
     [RATIO_PLOT]: ratios,
     [PAGE]: replaceBlock(page, "others", others.map((name) => `## Scenario ${name}\n\n${section(name)}`).join("\n\n")),

@@ -1,5 +1,5 @@
 // Replaces the committed results of the scenarios in these files, and regenerates the figures of the README and of
-// performance.md and guarantees.md in docs/concepts. Without a file, it only regenerates them.
+// the manual. Without a file, it only regenerates them.
 //
 //   npm run bench -- publish [FILE.jsonl...]     several runs of a scenario count as rounds
 import { rmSync, writeFileSync } from "node:fs";

@@ -1,0 +1,2 @@
+export function short(value: number | undefined): string;
+export function table(rows: readonly (readonly string[])[], hasFigures?: boolean): string;
