@@ -100,15 +100,8 @@ export type PartitionFacts =
       readonly kind: "leader-lost";
       readonly previous: number;
       readonly cause: ReplicaCause;
-      /** The replicas that have all committed records. If empty, every replica must return before an election. */
+      /** The replicas that have all committed records. */
       readonly eligible: readonly number[];
-    }
-  /** The leader had crashed, and was elected without a comparison, because no `awaited` replica returned in time. */
-  | {
-      readonly kind: "elected-unchecked";
-      readonly leader: number;
-      readonly awaited: readonly number[];
-      readonly waitedMs: number;
     }
   /** `inSync` is the new ISR size. For the cause "lagging", the leader also records a `replica-lagged` event. */
   | {

@@ -157,11 +157,9 @@ function ofPartitions(event: PartitionEvent): string {
       return elected(event);
     case "leader-lost": {
       const { eligible, previous, cause } = event;
-      const awaited = eligible.length === 0 ? "all its replicas" : eligible.map((id) => `node ${id}`).join(" or ");
-      return `no leader, because ${became(previous, cause)} and no other replica is eligible: the partition is waiting for ${awaited}`;
+      const left = eligible.length === 0 ? "no replica is eligible" : `eligible: ${named("node", eligible)}`;
+      return `no leader, because ${became(previous, cause)} and no other replica could take over (${left})`;
     }
-    case "elected-unchecked":
-      return `node ${event.leader} had crashed, and was elected after waiting ${durationText(event.waitedMs)} to compare its log with ${named("node", event.awaited)}: if its disk is damaged, the newest records may be lost`;
     case "isr-shrank":
       return `node ${event.replica} left the in-sync replicas (${event.inSync} left), because ${became(null, event.cause)}`;
     case "isr-grew":

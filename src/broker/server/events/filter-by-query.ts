@@ -117,8 +117,6 @@ function nodesOf(facts: PartitionFacts, by: number): readonly (number | null)[] 
       return [];
     case "leader-elected":
       return [facts.leader, facts.previous];
-    case "elected-unchecked":
-      return [facts.leader, ...facts.awaited];
     case "leader-lost":
       return [facts.previous];
     case "isr-shrank":

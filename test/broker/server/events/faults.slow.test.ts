@@ -107,7 +107,7 @@ scenario("without a quorum the last node answers, also after its restart", { ...
   await on.until("it is fenced", () => on.isFenced(1));
   await on.pass(100);
   expect((await ask(on, 2)).lines).toContain(
-    "no leader, because the process of node 1 exited and no other replica is eligible: the partition is waiting for node 1",
+    "no leader, because the process of node 1 exited and no other replica could take over (eligible: node 1)",
   );
   on.kill(3);
   await on.pass(5_000);
