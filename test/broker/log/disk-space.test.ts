@@ -61,6 +61,7 @@ describe("a directory on a small disk", () => {
   const write = async (log: PartitionLog, batches: number) => {
     for (let i = 0; i < batches; i++) append(log, { valueBytes: 30 * KIB });
     await synced(log);
+    await sim.until("sealed segments are indexed", () => log.segments.slice(0, -1).every(({ indexed }) => indexed));
     await sim.sleep(100);
   };
 

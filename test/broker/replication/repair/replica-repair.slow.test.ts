@@ -452,7 +452,12 @@ test.each([false, true])(
     }
     await stage.write(VALUE);
     await stage.until("all are synced", () => ids.every((id) => stage.bytesOf(id).length > 10 * 460));
-    for (const id of ids) Object.assign(stage.cluster.node(id), { wanted: false }).machine.powerLoss("none");
+    const cutPower = (id: number) => Object.assign(stage.cluster.node(id), { wanted: false }).machine.powerLoss("none");
+    const third = ids.find((id) => id !== stage.partition().leader) ?? 0;
+    cutPower(third);
+    await stage.inSync(2);
+    await stage.sim.sleep(5_000); // the leader accepts the smaller ISR
+    ids.filter((id) => id !== third).forEach(cutPower);
     await stage.until("all are fenced", () => ids.every((id) => stage.image.broker(id as never)?.fenced));
     const eligible: number[] = [...stage.partition().isr, ...stage.partition().elr];
     expect(eligible).toHaveLength(2);
@@ -561,8 +566,9 @@ describe("the producer states of deleted batches", () => {
 
   test("are replaced on a follower that has diverged below the leader's log start", async () => {
     const { a, b, c } = await written();
-    for (const id of [b, c]) stage.down(id);
-    send(a);
+    for (const id of [b, c]) await stage.stopNode(id, "clean");
+    expect(retry(a)).toMatchObject({ ok: true });
+    replicaOn(a)?.log.requestSync();
     await stage.until("the batch is synced", () => replicaOn(a)?.log.durableEnd === 10);
     await stage.stopNode(a, "clean");
     for (const id of [b, c]) await stage.startNode(id);
