@@ -41,14 +41,14 @@ export function topicTests(stage: Stage): void {
   test("a topic shows its partitions in pages, its traffic, and the source of each setting", async () => {
     const configEntries = [{ name: "retention.ms", value: "259200000" }];
     await stage.admin.createTopics({
-      topics: [{ topic: "wide", numPartitions: 52, replicationFactor: 2, configEntries }],
+      topics: [{ topic: "wide", numPartitions: 52, replicationFactor: 3, configEntries }],
     });
     const messages = ["a", "b", "c"].map((value) => ({ partition: 51, value }));
     await stage.producer.send({ topic: "wide", messages });
     const page = await stage.open("#/topics/wide");
     await rowsOf(page, "Partitions").toHaveLength(50);
     await page.getByRole("button", { name: "Next" }).click();
-    const inSync = expect.stringMatching(/^\d in sync \d in sync$/);
+    const inSync = expect.stringMatching(/^\d in sync \d in sync \d in sync$/);
     await rowsOf(page, "Partitions").toEqual([row("50", inSync), row("51", "healthy", inSync, "0", "3")]);
 
     const chart = page.getByRole("slider", { name: "Records over time" });

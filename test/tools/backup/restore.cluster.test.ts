@@ -9,6 +9,15 @@ import { client, cluster, consumerOf, producerOf, until, valuesOf } from "../../
 import { bounds, expectEqual } from "../copy/stage.js";
 import { altered, backedUp, commitAt, emptyCluster, offsetsIn, restored, stage } from "./stage.js";
 
+test("a topic keeps its three replicas if one of three brokers is down during the restore", async () => {
+  const { source, store } = await stage({ nodes: 3, topics: { orders: { partitions: 1 } } });
+  await backedUp(source, store);
+  const target = await emptyCluster({ nodes: 3 });
+  await target.broker(3).stop();
+  await restored(target, store);
+  expect((await target.partitions("orders"))[0]?.replicas).toHaveLength(3);
+});
+
 test("an empty cluster with fewer brokers gets the same records, offsets, settings and groups", async () => {
   const config = { "segment.ms": 60_000, "max.message.bytes": 5_000_000 };
   const { source, store, producer } = await stage({ nodes: 3, topics: { orders: { partitions: 3, config } } });
