@@ -73,10 +73,10 @@ export async function undoTakeover(world: World, source: Source, options: Ending
       if (options.ask === null) return { result, emptied: [] };
       if (loss !== null) await confirm(options.ask, lossLines(loss));
       for (const inventory of inventories) await restoreStarts(disk, inventory, node.ends);
-      await removeOurs(disk, node.record);
+      await removeOurs(disk, node.record, locks);
       return { result, emptied: directories };
     } finally {
-      for (const lock of locks) await lock.release();
+      for (const lock of locks.values()) await lock.release();
     }
   });
   if (undone === null) return withoutRecord(disk, source, options);
@@ -120,15 +120,15 @@ async function scanKafkaDirectories(
 }
 
 /** Acquires the locks that a running node or takeover would hold. */
-async function lockDirectories(disk: Disk, { record, added }: TakenNode): Promise<readonly DiskLock[]> {
-  const locks: DiskLock[] = [];
+async function lockDirectories(disk: Disk, { record, added }: TakenNode): Promise<Map<string, DiskLock>> {
+  const locks = new Map<string, DiskLock>();
   const ours = [...new Set([...record.folders.map(({ into }) => into), ...added])];
   for (const directory of ours.flatMap((path) => [path, `${path}/quorum`])) {
     if (!(await disk.exists(directory))) continue;
     const lock = await disk.lock(`${directory}/.lock`);
-    if (lock !== null) locks.push(lock);
+    if (lock !== null) locks.set(directory, lock);
     else {
-      for (const held of locks) await held.release();
+      for (const held of locks.values()) await held.release();
       rejectTakeover("in-use", `a node or a takeover is running on ${directory}: stop it first. Nothing was changed`);
     }
   }
@@ -208,12 +208,15 @@ const isFrame = (name: string) => /^(\.lock(\..*)?|takeover\.json(\.tmp)?|lost\+
 const isEmpty = async (disk: Disk, directory: string) =>
   (await disk.list(directory, (name) => !isFrame(name))).length === 0;
 
-async function removeOurs(disk: Disk, record: TakenOver): Promise<void> {
+async function removeOurs(disk: Disk, record: TakenOver, locks: Map<string, DiskLock>): Promise<void> {
   const directories = [];
   for (const directory of record.folders)
     if (await disk.exists(`${directory.into}/${TAKEOVER_FILE}`)) directories.push(directory);
   await writeRecord(disk, { ...record, state: "undoing" }, directories);
   for (const { into } of directories.toReversed()) {
+    // NFS cannot remove a directory with an open lock file. From here on, the record keeps the node from starting.
+    await locks.get(`${into}/quorum`)?.release();
+    locks.delete(`${into}/quorum`);
     for (const { name, kind } of await disk.list(into, (name) => !isFrame(name)))
       await (kind === "directory" ? disk.removeTree(`${into}/${name}`) : disk.unlink(`${into}/${name}`));
     await disk.syncDirectory(into);
