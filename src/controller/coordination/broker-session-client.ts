@@ -10,7 +10,6 @@ import type { NodeId } from "../../platform/base/branded-id-types.js";
 import type { ElectionWait } from "../../platform/base/election-wait.js";
 import type { ClusterImage } from "../metadata/image-implementation.js";
 import type { Advance } from "../metadata/image-follower.js";
-import { FEATURE_LEVEL } from "../metadata/records.js";
 import { sessionToken, statementSignature, SessionTokenVerifier } from "../metadata/session-token.js";
 import { RepeatingWarning } from "../../platform/world/repeating-warning.js";
 import { Signal } from "../../platform/world/signal.js";
@@ -38,6 +37,7 @@ import { LeaderlessEndReports } from "./leaderless-end-reports.js";
 import { toOlder } from "./legacy-admin-commands.js";
 import { PeerReports } from "./peer-reports.js";
 import type { QuorumAdministration, VoterCommand } from "./quorum-administration.js";
+import { featuresOf } from "./registration-features.js";
 import { ShutdownRequest } from "./shutdown/shutdown-request.js";
 import type { BrokerRequest, ControllerResponse, ResponseOf } from "./broker-controller-messages.js";
 
@@ -353,18 +353,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
     const broker =
       this.#broker === null
         ? null
-        : this.membership.registration({
-            ...this.#broker,
-            ...update,
-            lost,
-            features: {
-              min: 1,
-              max: FEATURE_LEVEL,
-              acceptsIsr: true,
-              ...(this.#broker.hasBucket === true && { hasBucket: true }),
-              ...(this.#broker.configured && { configured: this.#broker.configured }),
-            },
-          });
+        : this.membership.registration({ ...this.#broker, ...update, lost, features: featuresOf(this.#broker) });
     const applied = this.image.position;
     const withinMs = this.membership.heartbeatMs === null ? REGISTER_MS : this.config.leaseMs;
     const silenceMs = withinMs + lost.length * LOST_PARTITION_MS;

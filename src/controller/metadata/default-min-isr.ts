@@ -2,8 +2,8 @@
  * How the default of min.insync.replicas is stored: 2 for a topic with three or more replicas, and otherwise 1.
  *
  * The controller and a partition's leader must use the same value, or else the controller could keep a replica eligible
- * that the leader no longer waits for (KIP-966). So no node computes the default for itself. The controller stores it as
- * ordinary settings, which version 0.6.0 applies in the same way:
+ * that the leader no longer waits for (KIP-966). So no node computes the default for itself. The controller stores it
+ * as ordinary settings, which version 0.6.0 applies in the same way:
  *
  * - The cluster-wide value is 2. It is capped at the replication factor, which yields 1 for a single replica.
  * - A topic with two replicas has an override of 1.

@@ -3,8 +3,8 @@
  * replicated (default-replication-factor.ts), and each cluster stores a min.insync.replicas that replaces the 1 below
  * (default-min-isr.ts).
  *
- * The broker session timeout is 3 s instead of 9 s, with a heartbeat every 500 ms. A follower's fetch waits 2 s instead of 500 ms, because
- * updates are sent immediately anyway, and empty fetches are most of an idle cluster's work.
+ * The broker session timeout is 3 s instead of 9 s, with a heartbeat every 500 ms. A follower's fetch waits 2 s
+ * instead of 500 ms, because updates are sent immediately anyway, and empty fetches are most of an idle cluster's work.
  */
 import type { BrokerSetting } from "./setting-layers.js";
 
