@@ -8,7 +8,7 @@ import { LeaseClock } from "../../platform/world/lease-clock.js";
 import type { World } from "../../platform/world/world.js";
 import type { RequestMultiplexer } from "./calls/request-multiplexer.js";
 import type { SessionState } from "./broker-facing-interface.js";
-import { DiskHealth } from "./heartbeat-disk-status.js";
+import { DiskHealth } from "./disk-health.js";
 import type { Membership } from "./broker-membership-interface.js";
 import { needsHeartbeats, type PeerReports } from "./peer-reports.js";
 import type { ShutdownRequest } from "./shutdown/shutdown-request.js";

@@ -135,8 +135,8 @@ function longest(eligible: readonly Log[], running: readonly Log[]): Log | undef
 }
 
 /**
- * Finds an ineligible log that has all of `best` and more, which matters if `best` has lost its end unnoticed. Such logs
- * may have diverged from each other, and then only the later epoch can have committed records.
+ * Finds an ineligible log that has all of `best` and more, which matters if `best` has lost its end unnoticed. Such
+ * logs may have diverged from each other, and then only the later epoch can have committed records.
  */
 function continuation(best: Log, running: readonly Log[]): Log | undefined {
   const hasCommitted = (log: Log) =>

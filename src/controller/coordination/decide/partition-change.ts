@@ -133,7 +133,7 @@ export function listed(p: PartitionImage, isr: readonly NodeId[]): readonly Node
   return p.replicas.filter((id) => !isr.includes(id) && (p.isr.includes(id) || p.elr.includes(id)));
 }
 
-/** Moves a replica from the ISR to the ELR (KIP-966), unless it is the last member. `elected` may then empty the ELR. */
+/** Moves a replica from the ISR to the ELR (KIP-966), unless it is the last member. `elected` may empty the ELR. */
 export function withoutMember(p: PartitionImage, id: NodeId): Pick<PartitionImage, "isr" | "elr"> {
   const isr = p.isr.filter((one) => one !== id);
   return isr.length === 0 ? { isr: p.isr, elr: p.elr } : { isr, elr: listed(p, isr) };

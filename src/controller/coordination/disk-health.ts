@@ -1,4 +1,4 @@
-/** What a broker reports about its disks with each heartbeat. */
+/** Whether a broker reports a stalled disk with its heartbeats. */
 import type { World } from "../../platform/world/world.js";
 
 /** A stalled disk counts as healthy after this long without another stall, which keeps leadership from flapping. */
