@@ -7,7 +7,6 @@ import type { Epoch, NodeId, Uuid } from "../../platform/base/branded-id-types.j
 import type { MetadataImage, PartitionImage } from "../../controller/metadata/image-interfaces.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
-import type { ErrorName } from "../../protocol/wire/errors.js";
 import { expiryOf } from "../../platform/world/expiry-clocks.js";
 import type { World } from "../../platform/world/world.js";
 import { partitionDirName } from "../log/files/file-names.js";
@@ -17,6 +16,7 @@ import { DeferredTask } from "./deferred-task.js";
 import type { DirectorySlot } from "./disks/directory-slot.js";
 import { DirectoriesWithoutTopicId, hasCorruptId } from "./disks/directories-without-topic-id.js";
 import { isElectable } from "./follower/replica-electability-checks.js";
+import { noLeader, type FoundLeader } from "./found-leader.js";
 import { PartitionTaskQueues } from "./partition-task-queues.js";
 import { NonDurableReplicas } from "./non-durable-replicas.js";
 import { openLogs, openWithRetries, preloadTimestamps } from "./open-logs.js";
@@ -27,17 +27,6 @@ import { keyOf, Replica, topicRules, type TopicRules } from "./replica.js";
 import type { PartitionRef } from "./request-types.js";
 import { retentionCheckDelay } from "./retention-check-delay.js";
 import { Traffic } from "./topic-client-traffic-counters.js";
-
-/** The local leader replica of a partition, or an error with the current leader. */
-export type FoundLeader =
-  | { readonly ok: true; readonly replica: Replica }
-  | {
-      readonly ok: false;
-      readonly error: ErrorName;
-      readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
-      /** Null if the metadata has no topic of this name. */
-      readonly topicId: Uuid | null;
-    };
 
 export type LostLog = { readonly topicId: Uuid; readonly partition: number };
 
@@ -442,12 +431,4 @@ export class LocalReplicas {
     const logs = [...[...this.all].map(({ log }) => log), ...this.#found.values(), ...this.#duplicates];
     await Promise.all(logs.map((log) => this.parts.directories.attend(log, log.close())));
   }
-}
-
-function noLeader(
-  error: ErrorName,
-  topicId: Uuid | null,
-  currentLeader: { readonly id: number; readonly epoch: number } | null = null,
-): FoundLeader {
-  return { ok: false, error, currentLeader, topicId };
 }

@@ -66,6 +66,8 @@ const DUE_PREFIX = /^~due@\d+:/;
 const NEVER_MS = Number.MAX_SAFE_INTEGER;
 
 export class Checkpoints {
+  /** Whether the log start offsets were missing or corrupt at startup. */
+  readonly hasLostStarts: boolean;
   readonly #world: World;
   readonly #space: DiskSpaceMonitor;
   readonly #intervalMs: number;
@@ -109,7 +111,8 @@ export class Checkpoints {
     this.#saveRecoveryPoints = saver(RECOVERY_POINTS, this.#recoveryPoints);
     this.#saveLogStarts = saver(LOG_STARTS, this.#logStarts);
     this.#saveCleaned = saver(CLEANED, this.#cleaned);
-    if (found.logStarts === null) this.#owed.add(this.#saveLogStarts);
+    this.hasLostStarts = found.logStarts === null;
+    if (this.hasLostStarts) this.#owed.add(this.#saveLogStarts);
     if (found.isCleanedUnsealed === true) this.#owed.add(this.#saveCleaned);
   }
 

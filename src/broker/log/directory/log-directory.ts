@@ -23,6 +23,7 @@ import { FilePool } from "../files/file-pool.js";
 import { DelayedRemovals } from "./delayed-removals.js";
 import { confirmTopicId, createPartitionDirectory, DirectoryNames } from "./partition-directory.js";
 import { hasRecords, listStrays, readTopicId } from "./partition-directory.js";
+import { markSyncFailed } from "./disk-error-marker-file.js";
 import { UnusableLogDirectory } from "./directory-owner.js";
 import { QuarantineExpiry } from "./quarantine-expiry.js";
 import { Journal } from "../journal/journal.js";
@@ -30,13 +31,7 @@ import { Pacer } from "../pace/background-io-pacer.js";
 import { DiskSpaceReclaimer } from "../pace/disk-space-reclaimer.js";
 import { IndexFiles } from "../read/index-files.js";
 import { META_PROPERTIES, writeMetaProperties, type MetaProperties } from "./meta-properties.js";
-import {
-  SYNC_FAILED,
-  retiredDirectoryName,
-  partitionDirName,
-  isDeleted,
-  PARTITION_METADATA,
-} from "../files/file-names.js";
+import { retiredDirectoryName, partitionDirName, isDeleted, PARTITION_METADATA } from "../files/file-names.js";
 import type { LogSettings } from "../types.js";
 import { recoverLog } from "../recover/recovery.js";
 import { Searches } from "../read/sync-or-async-search.js";
@@ -214,6 +209,7 @@ export class LogDirectory {
         hasVanished: isNew && which.wasFound === true,
         recoveryPoint: this.#checkpoints.recoveryPoint(key), // if set for a missing directory, data was lost
         start: this.#checkpoints.logStart(key),
+        isStartLost: this.#checkpoints.hasLostStarts,
         cleanedTo: this.#checkpoints.cleanedTo(key),
         clean: this.cleanShutdown || isNew || before?.parts.state.abandoned === false,
         durable: which.durable,
@@ -469,13 +465,7 @@ export class LogDirectory {
     // No marker is needed: no sync was attempted, so the pages are still dirty.
     if (cause instanceof DiskFault && cause.code === "crowded")
       return this.#world.halt(`${file} could not be opened for fsync`, cause);
-    try {
-      const marker = this.disk.open(`${this.path}/${SYNC_FAILED}`, { create: true });
-      marker.writeAt(0, [encodeCheckpoint(new Map([...this.#logs].map(([key, log]) => [key, log.durableEnd])))]);
-      marker.close();
-    } catch {
-      // The disk is failing, and the marker is optional.
-    }
+    markSyncFailed(this.disk, this.path, new Map([...this.#logs].map(([key, log]) => [key, log.durableEnd])));
     this.#world.halt(`fdatasync failed on ${file}`, cause);
   }
 }

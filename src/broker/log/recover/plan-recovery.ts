@@ -20,6 +20,8 @@ export interface RecoveryOptions {
   /** The durable end offset from the last checkpoint, or null. */
   readonly recoveryPoint: number | null;
   readonly start: number | null;
+  /** Whether the checkpoint of `start` was missing or corrupt. */
+  readonly isStartLost?: boolean;
   readonly clean: boolean;
   /** The compacted offset from the last checkpoint, or null if unknown. */
   readonly cleanedTo: number | null;

@@ -98,9 +98,10 @@ class Recovery {
 
     const { cutBytes, damagedAt: corruptAt } = scanned;
     const gap = this.#missingOldest(noted, compactedTo);
-    const start = gap?.base ?? Math.max(this.options.start ?? 0, this.#segments[0]?.base ?? 0);
+    const inferred = gap?.base ?? this.#startFromEpochs(compactedTo);
+    const start = inferred ?? Math.max(this.options.start ?? 0, this.#segments[0]?.base ?? 0);
     const { lost, discards, steps } = planRecovery(found, { ...scanned, start });
-    if (gap !== null && this.options.start === null) await this.options.saveStart?.(start);
+    if (inferred !== null && this.options.start === null) await this.options.saveStart?.(start);
     if (discards) await this.options.beforeDiscard?.();
     const tornFrom = directory.tornFrom ?? scanned.tornFrom;
     // Once the log is synced, the next startup could no longer tell.
@@ -206,6 +207,17 @@ class Recovery {
     const start = this.options.start === null && compactedTo > 0 ? 0 : known;
     const file = this.services.files.existing(this.#directory.file(segmentName(start, "log")), 0);
     return Segment.missing(file, { base: start, next: first.base }, first.lastAppendMs);
+  }
+
+  /**
+   * The first leader epoch begins at the log start offset, so it replaces a lost checkpoint. That does not hold after
+   * compaction, or for Kafka's logs, whose oldest batches may have no epoch.
+   */
+  #startFromEpochs(compactedTo: number): number | null {
+    const { start, isStartLost } = this.options;
+    if (start !== null || isStartLost !== true || compactedTo > 0 || this.services.wasTakenOver) return null;
+    const first = this.#directory.epochs?.entries[0]?.start ?? 0;
+    return first > (this.#segments[0]?.base ?? 0) && first <= this.#end ? first : null;
   }
 
   /** Loads the derived files up to a producer snapshot, and scans the batches from there on. */

@@ -8,7 +8,7 @@ import type { MetadataImage } from "../../../controller/metadata/image-interface
 import { eligibleReplicas } from "../../../controller/metadata/replica-standing.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import type { FoundLeader } from "../local-replicas.js";
+import type { FoundLeader } from "../found-leader.js";
 import type { Replica } from "../replica.js";
 import { ANY_MOVE, type Purgatory } from "../purgatory.js";
 import type { Tier } from "../tier-interface.js";

@@ -19,7 +19,8 @@ import { requestValidator } from "../../../protocol/records/validation-worker-jo
 import { ValidationPool } from "../../../protocol/records/validation-pool.js";
 import type { World } from "../../../platform/world/world.js";
 import { fullBroker, diskFullMessage } from "../disks/low-space-write-rules.js";
-import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
+import type { FoundLeader } from "../found-leader.js";
+import type { LocalReplicas } from "../local-replicas.js";
 import type { ReplicaManagerParts } from "../replica-manager-dependencies.js";
 import type { Replica, Role } from "../replica.js";
 import type { TopicRules } from "../topic-rules.js";

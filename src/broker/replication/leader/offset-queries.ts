@@ -5,7 +5,7 @@ import { type Epoch, offset } from "../../../platform/base/branded-id-types.js";
 import type { World } from "../../../platform/world/world.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { LogError } from "../../log/types.js";
-import type { FoundLeader } from "../local-replicas.js";
+import type { FoundLeader } from "../found-leader.js";
 import type { Replica } from "../replica.js";
 import type { Isolation } from "../request-types.js";
 import type { Tier } from "../tier-interface.js";

@@ -58,7 +58,7 @@ export class ReplicaRepair {
   /** Whether the last attempt began on a full disk. If the attempt itself fills the disk, it has to wait longer. */
   #beganWithoutSpace = false;
   #hasBucketFailed = false;
-  /** Those that were eligible before this replica's election, which may have ended that although it does not lead yet. */
+  /** The eligible replicas before this one's election, which may have ended that although it does not lead yet. */
   #eligibleBefore: readonly NodeId[] = [];
   #lastLogged = "";
   readonly #sinceMs: number;

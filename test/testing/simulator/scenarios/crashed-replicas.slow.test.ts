@@ -281,6 +281,7 @@ for (const cast of [RAFT, ZOOKEEPER]) {
       const partitions = [{ topic: "t", partition: 0, offset: 1 }];
       expect(await run(on, (client) => deleteRecords(client, partitions))).toMatchObject([{ error: "NONE" }]);
       for (const id of [3, 2, 1]) await stop(on, id);
+      on.loseFiles([1], /t-0\/leader-epoch-checkpoint$/); // which also has the start
       if (file === "missing") on.loseFiles([1], /log-start-offset-checkpoint$/);
       else damage(on, 1, `${DATA}/log-start-offset-checkpoint`, (bytes) => bytes.fill(9, 4, 5));
       await startAlone(on, 1);
@@ -329,3 +330,31 @@ scenario(
     await on.until("there is a leader", () => on.leader() !== null, 100);
   },
 );
+
+const ONLY_REPLICA = { ...RAFT, replicas: [1], minIsr: 1 };
+
+scenario("an only replica restores no deleted record after losing its start checkpoint", ONLY_REPLICA, async (on) => {
+  for (const value of ["m0", "m1", "m2"]) await on.produce(value);
+  await run(on, (client) => deleteRecords(client, [{ topic: "t", partition: 0, offset: 2 }]));
+  await stop(on, 1);
+  on.loseFiles([1], /log-start-offset-checkpoint$/);
+  await startAlone(on, 1);
+  await on.until("it leads", () => on.replica(1)?.role === "leader");
+  expect(on.replica(1)?.start).toBe(2);
+  on.acknowledged.splice(0, 2);
+});
+
+scenario("an only replica stays offline while its directory is missing", ONLY_REPLICA, async (on) => {
+  await on.produce("m0");
+  await stop(on, 1);
+  const { tree } = on.stage.cluster.node(1).machine.disk;
+  on.stage.damaged.add(1);
+  tree.rename(`${DATA}/t-0`, "/t-0");
+  for (let starts = 0; starts < 2; starts++) {
+    await startAlone(on, 1);
+    await on.pass(10_000);
+    expect([on.leader(), on.replica(1)]).toEqual([null, null]);
+    await stop(on, 1);
+  }
+  tree.rename("/t-0", `${DATA}/t-0`);
+});
