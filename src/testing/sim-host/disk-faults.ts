@@ -60,5 +60,6 @@ export type DiskFaultEffect =
   | "name-lost"
   | "bit-flipped"
   | "disk-wiped"
+  | "old-copy-restored"
   | "volume-failed"
   | "volume-replaced";

@@ -24,6 +24,28 @@ export function imageOf(tree: FileTree, boots: number): DiskImage {
   return { boots, folders: [...directoriesBelow(tree.root, "")], files, links };
 }
 
+/** Returns `image`, with one directory and its content as in `other`. */
+export function merged(image: DiskImage, other: DiskImage, directory: string): DiskImage {
+  const pick = <T>(of: (from: DiskImage) => readonly T[], pathOf: (one: T) => string) => {
+    const isInside = (one: T) => `${pathOf(one)}/`.startsWith(`${directory}/`);
+    return [...of(image).filter((one) => !isInside(one)), ...of(other).filter(isInside)];
+  };
+  return {
+    boots: image.boots,
+    folders: pick(({ folders }) => folders, String),
+    files: pick(
+      ({ files }) => files,
+      ({ path }) => path,
+    ),
+    links: new Map(
+      pick(
+        ({ links = new Map<string, string>() }) => [...links],
+        ([path]) => path,
+      ),
+    ),
+  };
+}
+
 /** Restores the image into an empty tree, and makes it durable. */
 export function restore(tree: FileTree, { folders: directories, files, links }: DiskImage): void {
   for (const path of directories) tree.makeDirectory(path);

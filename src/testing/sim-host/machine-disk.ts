@@ -7,7 +7,7 @@ import { assert } from "../../platform/base/assert.js";
 import type { DiskLock } from "../../platform/world/disk.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import { type DiskFaultEffect, type DiskFaults, type FileDamage, NO_DISK_FAULTS, ReadFault } from "./disk-faults.js";
-import { type DiskImage, imageOf, restore } from "./disk-image.js";
+import { type DiskImage, imageOf, merged, restore } from "./disk-image.js";
 import type { Survival } from "./file-content.js";
 import { FileTree, type NameOrder } from "./file-tree.js";
 import type { SimLifetime } from "./sim-lifetime.js";
@@ -285,14 +285,27 @@ export class MachineDisk {
 
   /** Replaces the disk with an empty disk. No process may be running. */
   wipe(): void {
+    this.#empty();
+    this.onEffect("disk-wiped");
+    this.observer?.invalidated(this);
+  }
+
+  /** Replaces the disk's content with an older image, except for the directory `kept`. No process may be running. */
+  restoreCopy(copy: DiskImage, kept: string | null): void {
+    const image = kept === null ? copy : merged(copy, this.image(), kept);
+    this.#empty();
+    restore(this.tree, image);
+    this.onEffect("old-copy-restored");
+    this.observer?.invalidated(this);
+  }
+
+  #empty(): void {
     const { order, root, mounted } = this.tree;
     this.tree = new FileTree(order, root.volume.capacityBytes);
     for (const { path, capacityBytes } of mounted.toReversed()) this.tree.mount(path, capacityBytes);
     this.durableVersion++;
     this.#locks.clear();
     this.#held = [];
-    this.onEffect("disk-wiped");
-    this.observer?.invalidated(this);
   }
 
   /**

@@ -8,7 +8,6 @@ import {
   type MetadataImage,
   type PartitionImage,
 } from "../../controller/metadata/image-interfaces.js";
-import { eligibleReplicas, isUnchecked } from "../../controller/metadata/replica-standing.js";
 import { conditionOf } from "../../controller/metadata/replica-disk-condition.js";
 import type { SimCluster } from "./cluster/cluster.js";
 import type { SimNode } from "./cluster/node.js";
@@ -123,7 +122,7 @@ export function coreUnhealthyReason(
   cluster: SimCluster,
   core: readonly number[],
   could: ReadonlySet<string>,
-  excuse?: Run["excuse"],
+  { excuse, canElect }: Pick<Run, "excuse" | "canElect"> = {},
 ): string | null {
   const leader = controllerFor(cluster, core);
   if (leader === null) return "the active controller is not in the core";
@@ -134,19 +133,10 @@ export function coreUnhealthyReason(
     const minIsr = minIsrOf(cluster, leader.image, topic, partition);
     // The replicas are checked again, because a reassignment may have completed since `could` was computed.
     if (!could.has(name) || !isHeldBy(core, partition, minIsr)) continue;
-    const { leader: first, isr, elr } = partition;
-    // Eligible replicas in the core may since have reported lost records, so that only a replica outside the core has
-    // all acknowledged records. The min-isr invariant checks that no replica loses eligibility without such a reason.
-    if (first === null && ![...isr, ...elr].some((one) => core.includes(one))) continue;
-    // Unchecked replicas may wait for an eligible one outside the core.
-    const eligible = eligibleReplicas(partition);
-    const isInCore = (one: number) => core.includes(one);
-    if (
-      first === null &&
-      !eligible.every(isInCore) &&
-      eligible.filter(isInCore).every((one) => isUnchecked(partition, one))
-    )
-      continue;
+    const { leader: first, isr, replicas } = partition;
+    // Replicas in the core that have crashed or lost records may have to wait for one outside.
+    const isInside = replicas.every((one) => core.includes(one));
+    if (first === null && !isInside && canElect?.(partition, core) !== true) continue;
     const counts = (one: number) =>
       core.includes(one) || hangsUnnoticed(cluster, one, { topic, partition: partition.index, leader: first });
     const outside = isr.find((one) => !counts(one));

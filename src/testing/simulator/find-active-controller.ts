@@ -60,6 +60,13 @@ export function controllerAmong(cluster: SimCluster, among?: Among): Controller 
   return activeController(controllerViews(cluster, among));
 }
 
+/** The newest metadata that a running controller has applied, or a broker, even one whose process has exited. */
+export function lastImage(cluster: SimCluster): MetadataImage | undefined {
+  const ofBrokers = cluster.nodes.flatMap(({ current }) => current?.broker?.coordination.image ?? []);
+  const images = [...controllerViews(cluster).map(({ image }) => image), ...ofBrokers];
+  return images.toSorted((a, b) => Number(b.position - a.position))[0];
+}
+
 /** All partitions, with the names of their topics. */
 export function* partitionsOf(image: MetadataImage): Generator<readonly [partition: PartitionImage, topic: string]> {
   for (const topic of image.topics()) {

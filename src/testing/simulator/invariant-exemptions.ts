@@ -8,7 +8,7 @@ import { getOrInsert } from "./map-helpers.js";
 export const EXCUSES = [
   "corrupt-disk",
   "damaged-replica",
-  "uncompared-tail",
+  "no-complete-replica",
   "failed-fsync",
   "process-failure",
   "lost-records",

@@ -123,6 +123,7 @@ class Running {
       cluster: this.#cluster,
       plan,
       isCorrupt: (node) => this.#corruption.isCorrupt(node),
+      hasOldCopy: (node) => this.#corruption.hasOldCopy(node),
       damaged: this.#corruption.replicas.damaged,
       objectFaults: new Set(),
       onRestored: new EventListeners(),
@@ -211,7 +212,7 @@ class Running {
       this.plan.clients.flatMap((client) => (client.kind === "producer" && client.acks === -1 ? [client.topic] : [])),
     );
     const lacks = () =>
-      coreUnhealthyReason(this.#cluster, core, stranded.unaffected(could), this.#run.excuse) ??
+      coreUnhealthyReason(this.#cluster, core, stranded.unaffected(could), this.#run) ??
       (acknowledged() <= before && takesWrites(this.#cluster, core, written)
         ? "no record was acknowledged with acks=all"
         : null);

@@ -1,5 +1,6 @@
 /** Types that the components of a run share. run-plan.ts executes the run. */
 import { isError } from "../../platform/base/cross-realm-type-checks.js";
+import type { PartitionImage } from "../../controller/metadata/image-interfaces.js";
 import type { TopicTier } from "../../controller/metadata/tier-table.js";
 import type { SimCluster } from "./cluster/cluster.js";
 import type { Excuse } from "./invariant-exemptions.js";
@@ -32,6 +33,10 @@ export interface Run {
    * faults/corruption-tracker.ts.
    */
   isCorrupt(node: number): boolean;
+  /** Whether the node is corrupt because it has started from an old copy of its disk. */
+  hasOldCopy?(node: number): boolean;
+  /** Whether the replicas on these nodes suffice to elect a leader. Set by the probes, if the run has any. */
+  canElect?: (partition: PartitionImage, nodes: readonly number[]) => boolean;
   /** The single replicas whose files are damaged. Their nodes do not count as corrupt. */
   readonly damaged?: DamagedReplicas;
   /** The active faults that damage objects in the bucket. */

@@ -4,8 +4,16 @@ import { relative } from "node:path";
 import { simulator } from "./plans.mjs";
 
 const { listed, Tally } = simulator("seed-tally.js");
-const { BUCKET_KINDS, DEGRADED_KINDS, LOG_DIR_KINDS, DISK_SPACE_KINDS, FILE_DAMAGE_KINDS, STALL_KINDS, SWARM_KINDS } =
-  simulator("faults/injector-registry.js");
+const {
+  BUCKET_KINDS,
+  DEGRADED_KINDS,
+  LOG_DIR_KINDS,
+  DISK_SPACE_KINDS,
+  FILE_DAMAGE_KINDS,
+  OUTAGE_KINDS,
+  STALL_KINDS,
+  SWARM_KINDS,
+} = simulator("faults/injector-registry.js");
 export const KINDS = [
   ...SWARM_KINDS,
   ...DISK_SPACE_KINDS,
@@ -14,6 +22,7 @@ export const KINDS = [
   ...DEGRADED_KINDS,
   ...BUCKET_KINDS,
   ...FILE_DAMAGE_KINDS,
+  ...OUTAGE_KINDS,
 ];
 export const { POINTS } = simulator("coverage/rare-scenario-list.js");
 

@@ -9,7 +9,6 @@ import type { Reserve } from "../../../broker/log/directory/free-space-levels.js
 import { DISK_BYTES } from "../../sim-host/machine-disk.js";
 import type { Machine, SimProcess } from "../../sim-host/machine.js";
 import type { SimWorld } from "../../sim-host/sim-world.js";
-import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
 import type { BrokerSessionClient } from "../../../controller/coordination/broker-session-client.js";
 import { zookeeperSession, type ZooKeeperMembership } from "../../../controller/zookeeper/coordination/membership.js";
 import type { Host } from "./auto-restarting-process.js";
@@ -63,10 +62,8 @@ export class SimNode implements Host {
     return this.isUp && this.current?.broker?.isReady() === true;
   }
 
-  /** Whether the running broker's recovery has discarded data of this partition. */
-  hasDiscarded({ topicId, index }: Pick<PartitionImage, "topicId" | "index">): boolean {
-    const online = this.current?.broker?.services.replicas.directories.online ?? [];
-    return online.some(({ crash }) => crash.hasDiscarded({ topicId, partition: index }));
+  get quorumDirectory(): string {
+    return `${absolute(this.config.coordinator === "raft" ? this.config.metadataDirectory : DATA)}/quorum`;
   }
 
   /** The log directories that the broker has taken offline. */

@@ -4,7 +4,7 @@
  * ISR or ELR member has every acknowledged record.
  *
  * A node counts as corrupt until it is repaired: its disk has no flipped bits, the Raft leader knows that it has all
- * committed entries, and it has registered again and is in the ISR of all its partitions.
+ * committed entries, and it has registered again and is in the ISR of all its partitions, which have leaders.
  *
  * These conditions are read from the running nodes. While that is not possible, no disk may be corrupted and none
  * counts as repaired. In ZooKeeper mode, brokers' disks have no Raft log.
@@ -24,9 +24,12 @@ import {
   type ControllerView,
   controllerViews,
   electedControllers,
+  lastImage,
   partitionsOf,
 } from "../find-active-controller.js";
 import type { FileContent } from "../../sim-host/file-content.js";
+import type { DiskImage } from "../../sim-host/disk-image.js";
+import type { Volume } from "../../sim-host/volume.js";
 import type { FileTree } from "../../sim-host/file-tree.js";
 import type { Plan } from "../plan/plan-schema.js";
 import type { Removals } from "../run-types.js";
@@ -42,6 +45,12 @@ interface Flip {
   readonly before: number;
 }
 
+export interface DiskCopy {
+  readonly image: DiskImage;
+  /** A copy of a volume that has been replaced since would be another disk, not an older one. */
+  readonly volumes: readonly Volume[];
+}
+
 interface Corruption {
   /**
    * The broker epoch at the time of the corruption. A repaired node has a newer epoch. Null if a volume was replaced
@@ -50,6 +59,9 @@ interface Corruption {
   brokerEpoch: bigint | null;
   /** For each damaged file, a function that describes the damage, or returns null once it is gone. */
   readonly remains: (() => string | null)[];
+  /** The metadata log is intact, and the quorum may depend on it. */
+  sparesQuorum: boolean;
+  isOldCopy: boolean;
   /** Since when the node has failed to stay up for `RUNS_AFTER_MS`, or null while it runs stably. */
   downSinceMs: number | null;
   /** The latest process of the node, and when it was first seen. */
@@ -85,7 +97,11 @@ export class CorruptionTracker {
     const reassigned = clients.flatMap((client) => (client.kind === "reassigner" ? client.topics : []));
     this.replicas = new ReplicaDamageTracker(cluster, new Set(reassigned.map(({ name }) => name)), (id) => {
       const corruption = this.#corruptions.get(id);
-      return corruption === undefined ? "intact" : corruption.remains.length > 0 ? "corrupt" : "emptied";
+      return corruption === undefined
+        ? "intact"
+        : corruption.remains.length > 0 || corruption.isOldCopy
+          ? "corrupt"
+          : "emptied";
     });
   }
 
@@ -93,6 +109,10 @@ export class CorruptionTracker {
 
   isCorrupt(node: number): boolean {
     return this.#corruptions.has(node);
+  }
+
+  hasOldCopy(node: number): boolean {
+    return this.#corruptions.get(node)?.isOldCopy === true;
   }
 
   /**
@@ -150,7 +170,31 @@ export class CorruptionTracker {
   /** Whether the cluster can tolerate that this node's disk is emptied or corrupted now. */
   mayCorrupt(id: number, becomes: "emptied" | "corrupt" = "emptied"): boolean {
     const image = this.#committedWithout(id);
-    if (image === null || !this.replicas.survivesWithout(id, becomes, image)) return false;
+    return image !== null && this.#isKeptWithout(id, becomes, image);
+  }
+
+  /** Like `mayCorrupt` for a fault that spares the metadata log. It can also be asked while all nodes are down. */
+  mayCorruptLogs(id: number): boolean {
+    const image = lastImage(this.cluster);
+    return image !== undefined && this.#corruptions.size === 0 && this.#isKeptWithout(id, "corrupt", image);
+  }
+
+  /**
+   * Whether the node may return with an older metadata log and vote. Every other voter must be in its term and have all
+   * entries that it may have acknowledged, because nothing else stops it from electing a leader without them.
+   */
+  mayForgetVotes(id: number): boolean {
+    const quorums = this.#quorums();
+    const leader = activeController(controllerViews(this.cluster))?.quorum;
+    if (leader === undefined || quorums.length < this.cluster.voters.length) return false;
+    const isLevel = ({ term, lastIndex, durableIndex }: QuorumInspection) =>
+      term === leader.term &&
+      [lastIndex, durableIndex, leader.commitIndex].every((index) => index === leader.lastIndex);
+    return this.#quorumWithout(id) !== null && quorums.every(isLevel);
+  }
+
+  #isKeptWithout(id: number, becomes: "emptied" | "corrupt", image: MetadataImage): boolean {
+    if (!this.replicas.survivesWithout(id, becomes, image)) return false;
     for (const [{ replicas, isr, elr }] of partitionsOf(image)) {
       const isKept = [...isr, ...elr].some((one) => one !== id && !this.#corruptions.has(one));
       if (replicas.includes(id as NodeId) && !isKept) return false;
@@ -163,6 +207,31 @@ export class CorruptionTracker {
     this.#declare(id);
     this.sim.say(machine.name, () => "the disk is wiped");
     machine.disk.wipe();
+  }
+
+  /** @returns null if the disk has a fault, which the copy would bring back after its repair */
+  copyDisk(id: number): DiskCopy | null {
+    const { machine, volumes } = this.cluster.node(id);
+    const { disk } = machine;
+    const isReadable = disk.tree
+      .files()
+      .every(({ file }) => file.isReadable() && !file.volume.failed && !file.hasHoles);
+    if (!isReadable || this.affectedNodes.includes(id)) return null;
+    return { image: disk.image(), volumes: volumes.map((path) => disk.volume(path)) };
+  }
+
+  /**
+   * Does nothing unless another eligible replica can reveal what each log lacks. Without `withQuorum`, the metadata log
+   * stays as it is, as if it were on a disk of its own.
+   */
+  restoreCopy(id: number, copy: DiskCopy, { withQuorum }: { readonly withQuorum: boolean }): void {
+    const { machine, volumes, quorumDirectory } = this.cluster.node(id);
+    const isSameDisk = volumes.every((path, i) => machine.disk.volume(path) === copy.volumes[i]);
+    if (!isSameDisk || copy.volumes.some(({ failed }) => failed) || !this.mayCorruptLogs(id)) return;
+    const corruption = this.#declare(id, !withQuorum);
+    corruption.isOldCopy = true;
+    this.sim.say(machine.name, () => `an old copy replaces the ${withQuorum ? "disk" : "log directories"}`);
+    machine.disk.restoreCopy(copy.image, withQuorum ? null : quorumDirectory);
   }
 
   replaceVolume(id: number, path: string): void {
@@ -189,12 +258,14 @@ export class CorruptionTracker {
    * Damages a file on which more than one replica's records depend. A running process may not notice, so the node
    * counts as corrupt at least until that process has ended.
    */
-  damageFile(id: number, path: string, damage: FileDamage): void {
+  damageFile(id: number, path: string, damage: FileDamage, { sparesQuorum = false } = {}): void {
     const { machine, current } = this.cluster.node(id);
     const file = machine.disk.tree.findFile(path);
     const isUnreadable = () =>
       file?.isReadable() === false && machine.disk.tree.files().some((one) => one.file === file);
-    this.#declare(id).remains.push(() => (current?.process.ended === false || isUnreadable() ? path : null));
+    this.#declare(id, sparesQuorum).remains.push(() =>
+      current?.process.ended === false || isUnreadable() ? path : null,
+    );
     this.sim.tookEffect("node-file-damaged", machine.name);
     this.replicas.beforeNodeFileDamage(this.cluster.node(id), path);
     machine.disk.damage(path, damage);
@@ -210,32 +281,27 @@ export class CorruptionTracker {
       if (this.lacks(id) === null) this.#corruptions.delete(id);
     }
     const { lostNonDurableLists } = this.replicas.damaged;
-    for (const id of lostNonDurableLists)
-      if (!this.isCorrupt(id) && !this.#awaitsElection(id)) lostNonDurableLists.delete(id);
+    for (const id of lostNonDurableLists) if (!this.isCorrupt(id)) lostNonDurableLists.delete(id);
   }
 
   // ---- safety and repair checks
 
-  /** A node that could not report a power loss stays in the ISR, so only an election shows what it has lost. */
-  #awaitsElection(id: number): boolean {
-    const image = controllerAmong(this.cluster)?.image;
-    if (image === undefined) return true;
-    return [...partitionsOf(image)].some(([{ leader, isr }]) => leader === null && isr.includes(id as NodeId));
-  }
-
-  #declare(id: number): Corruption {
+  #declare(id: number, sparesQuorum = false): Corruption {
     let corruption = this.#corruptions.get(id);
-    const image = this.#newest()?.image ?? controllerAmong(this.cluster)?.image;
+    const image = this.#newest()?.image ?? controllerAmong(this.cluster)?.image ?? lastImage(this.cluster);
     const epoch = image?.broker(id as NodeId)?.epoch ?? -1n; // the cast is safe, because the plan's ids are node ids
     if (corruption === undefined) {
       corruption = {
         brokerEpoch: epoch,
         remains: [],
+        sparesQuorum,
+        isOldCopy: false,
         downSinceMs: null,
         seen: { incarnation: null, sinceMs: this.sim.nowMs },
       };
       this.#corruptions.set(id, corruption);
     }
+    corruption.sparesQuorum &&= sparesQuorum;
     // A registration that followed an earlier corruption cannot have reported this one, so a newer epoch is required.
     if (corruption.brokerEpoch === null || epoch > corruption.brokerEpoch) corruption.brokerEpoch = epoch;
     return corruption;
@@ -248,7 +314,7 @@ export class CorruptionTracker {
   #replaceIfStartFails(id: number): void {
     const corruption = this.#corruptions.get(id);
     const node = this.cluster.node(id);
-    if (corruption === undefined || !node.wanted) return;
+    if (corruption === undefined || corruption.sparesQuorum || !node.wanted) return;
     const { nowMs } = this.sim;
     if (corruption.seen.incarnation !== node.current) corruption.seen = { incarnation: node.current, sinceMs: nowMs };
     const rejected = isRejected(node);
@@ -274,7 +340,8 @@ export class CorruptionTracker {
   #quorumWithout(id: number): number | null {
     const size = this.cluster.voters.length;
     const minority = Math.floor((size - 1) / 2);
-    const lost = new Set([...this.#corruptions.keys(), ...this.#removed, id]);
+    const isVoter = (one: number) => this.cluster.voters.includes(one);
+    const lost = new Set([...this.#corruptions.keys(), ...this.#removed, id].filter(isVoter));
     if (lost.size > minority) return null;
     const quorums = this.#quorums();
     const committed = this.commitIndex();
@@ -308,9 +375,12 @@ export class CorruptionTracker {
     const broker = image?.broker(id as NodeId) ?? null;
     if (image === null || broker === null || broker.fenced || broker.epoch <= (corruption.brokerEpoch ?? -1n))
       return `broker ${id} has not registered again`;
-    for (const [{ replicas, isr, index }, topic] of partitionsOf(image))
-      if (replicas.includes(id as NodeId) && !isr.includes(id as NodeId))
-        return `broker ${id} is not in the ISR of ${topic}-${index}`;
+    for (const [{ replicas, isr, index, leader }, topic] of partitionsOf(image)) {
+      if (!replicas.includes(id as NodeId)) continue;
+      if (!isr.includes(id as NodeId)) return `broker ${id} is not in the ISR of ${topic}-${index}`;
+      // A replica that cannot notice its loss stays in the ISR until an election compares it.
+      if (leader === null) return `${topic}-${index} has no leader`;
+    }
     return this.cluster.node(id).logDirs.length > 1 ? unrepairedLogDirsReason(this.cluster, id, image) : null;
   }
 

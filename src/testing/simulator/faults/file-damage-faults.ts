@@ -6,7 +6,7 @@ import type { FileDamage } from "../../sim-host/disk-faults.js";
 import type { SimNode } from "../cluster/node.js";
 import { damageRandomFile, FILES } from "./damage-random-file.js";
 import { drawn, type FaultContext, type FaultInjector, logUniform, someNodes } from "./fault-context.js";
-import { stop } from "./node-faults.js";
+import { stop, strike } from "./node-faults.js";
 
 type Kind = FileDamage["is"];
 
@@ -49,16 +49,17 @@ function damaging(kind: Kind, files: readonly (typeof FILES)[number][]): FaultIn
 
 /**
  * The nodes crash at the same moment, and the tail or the journal of the first one is damaged. That node restarts
- * first, and the others follow at intervals of `apartMs`. With the file "hole", each node gets corrupt batches among
- * its newest ones instead.
+ * first, and the others follow at intervals of `apartMs`, but the last two only `lateMs` later. With the file
+ * "hole", each node gets corrupt batches among its newest ones instead.
  */
 const outageWithDamage: FaultInjector = {
   effects: KINDS.map((kind) => `file-${kind}`),
   draw: (seeded, ids) => {
     const nodes = seeded.shuffled(seeded.chance(0.7) ? ids : someNodes(seeded, ids));
     const [downMs, apartMs] = [logUniform(seeded, 50, 2_000), logUniform(seeded, 50, 12_000 / nodes.length)];
+    const lateMs = seeded.fork("is late").chance(0.25) ? logUniform(seeded.fork("late"), 12_000, 40_000) : 0;
     return {
-      forMs: downMs + nodes.length * apartMs,
+      forMs: downMs + nodes.length * apartMs + lateMs,
       nodes,
       with: {
         how: seeded.pick(["power", "power", "kill"]),
@@ -67,6 +68,7 @@ const outageWithDamage: FaultInjector = {
         count: 1 + seeded.below(3),
         downMs,
         apartMs,
+        ...(lateMs > 0 && { lateMs }),
       },
     };
   },
@@ -74,7 +76,8 @@ const outageWithDamage: FaultInjector = {
     const nodes = stage.fault.nodes.map((id) => stage.cluster.node(id));
     for (const [i, node] of nodes.entries()) {
       const up = strike(stage, node, stage.word("how", ["power", "kill"]));
-      stage.later(stage.number("downMs", 500) + i * stage.number("apartMs", 0), up);
+      const lateMs = i > 0 && i >= nodes.length - 2 ? stage.number("lateMs", 0) : 0;
+      stage.later(stage.number("downMs", 500) + i * stage.number("apartMs", 0) + lateMs, up);
     }
     const hasHoles = stage.word("file", FILES) === "hole";
     for (const node of hasHoles ? nodes : nodes.slice(0, 1))
@@ -89,15 +92,6 @@ export const FILE_DAMAGE_FAULTS = {
   "bad-sector": damaging("unreadable", ["any", "segment"]),
   "outage-with-damage": outageWithDamage,
 } as const;
-
-/** Crashes a node. @returns a function that restarts it */
-function strike({ activeFaults, onEnd }: FaultContext, node: SimNode, how: "kill" | "power"): () => void {
-  const up = activeFaults.holdDown(node);
-  onEnd(up);
-  if (how === "kill") node.machine.crash();
-  else node.machine.powerLoss();
-  return up;
-}
 
 /** @returns the number of damaged files, at most `count` */
 function damage(stage: FaultContext, node: SimNode, kind: Kind, count: number): number {

@@ -8,6 +8,7 @@ import type { FaultInjector } from "./fault-context.js";
 import * as logDirs from "./log-dir-faults.js";
 import * as links from "./network-faults.js";
 import * as nodes from "./node-faults.js";
+import { OUTAGE_FAULTS } from "./outage-faults.js";
 import * as diskSpace from "./disk-space-faults.js";
 import * as stalls from "./stall-faults.js";
 
@@ -63,6 +64,7 @@ export const FAULT_INJECTORS: ReadonlyMap<string, FaultInjector> = new Map<strin
   ["cut-from-zookeeper", links.ensembleCut],
   ...Object.entries(BUCKET_FAULTS),
   ...Object.entries(FILE_DAMAGE_FAULTS),
+  ...Object.entries(OUTAGE_FAULTS),
 ]);
 
 /** Only for clusters on ZooKeeper. */
@@ -82,6 +84,8 @@ export const DEGRADED_KINDS: readonly string[] = ["disk-degraded", "port-blocked
 export const BUCKET_KINDS: readonly string[] = Object.keys(BUCKET_FAULTS);
 /** Damage to single files. Plans with these faults also get small segments and a frequent scrub. */
 export const FILE_DAMAGE_KINDS: readonly string[] = Object.keys(FILE_DAMAGE_FAULTS);
+/** Outages from which a node returns with less than it had, or not at all. They are added to the other faults. */
+export const OUTAGE_KINDS: readonly string[] = Object.keys(OUTAGE_FAULTS);
 /** Faults that fill or disable a volume, and do not affect the rest of the node. */
 export const VOLUME_KINDS: ReadonlySet<string> = new Set([
   "disk-full",
@@ -97,6 +101,6 @@ export const VOLUME_KINDS: ReadonlySet<string> = new Set([
 export const SWARM_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].filter(
   (name) =>
     name !== "lying-disk" &&
-    ![...BUCKET_KINDS, ...FILE_DAMAGE_KINDS].includes(name) &&
+    ![...BUCKET_KINDS, ...FILE_DAMAGE_KINDS, ...OUTAGE_KINDS].includes(name) &&
     ![...ZOOKEEPER_KINDS, ...DISK_SPACE_KINDS, ...LOG_DIR_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS].includes(name),
 );

@@ -1,4 +1,5 @@
 /** Faults of nodes: kill, power loss, freeze, slow handlers, wrong clocks, controlled restarts. */
+import type { SimNode } from "../cluster/node.js";
 import { once } from "./active-faults.js";
 import { drawn, type FaultContext, type FaultInjector, logUniform, oneNode, someNodes } from "./fault-context.js";
 
@@ -159,6 +160,15 @@ export const rollingRestart: FaultInjector = {
     next(0);
   },
 };
+
+/** Crashes a node. @returns a function that restarts it */
+export function strike({ activeFaults, onEnd }: FaultContext, node: SimNode, how: "kill" | "power"): () => void {
+  const up = activeFaults.holdDown(node);
+  onEnd(up);
+  if (how === "kill") node.machine.crash();
+  else node.machine.powerLoss();
+  return up;
+}
 
 /**
  * Shuts a node down and prevents its restart.

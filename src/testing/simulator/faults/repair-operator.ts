@@ -119,10 +119,10 @@ export class RepairOperator {
   }
 
   /**
-   * Removes the copies without a topic id for which an election would wait five minutes, and restarts the node. File
+   * Removes the copies without a topic id for which an election waits, and restarts the node. File
    * damage leaves an intact replica, so the invariants still verify that no acknowledged record is lost.
    *
-   * Without an eligible replica the wait has no end, and the copy may be the only complete one. It then gets its topic
+   * If the ISR and the ELR are empty, the copy may be the only complete one. It then gets its topic
    * id back, unless a new log has replaced it.
    */
   #settleAwaitedCopies(node: SimNode, current: Incarnation): void {
@@ -130,10 +130,8 @@ export class RepairOperator {
     const { machine, logDirs } = node;
     const services = current.broker?.services;
     if (services === undefined || !node.isReady) return;
-    const waitsLong = (p: PartitionImage) =>
-      hasNoEligible(p) || (p.leader === null && p.unchecked?.hasDiscarded === true);
     const awaited = [...partitionsOf(services.coordination.image)].filter(
-      ([p]) => waitsLong(p) && isWithheld(p, services.nodeId),
+      ([p]) => p.leader === null && isWithheld(p, services.nodeId),
     );
     if (awaited.length === 0) return;
     this.#actedMs.set(current, sim.nowMs);

@@ -43,6 +43,7 @@ import {
   servedElsewhere,
   writesReturn,
 } from "./disks.js";
+import { leaderElected, ownHighWatermarkKept } from "./elections.js";
 import { type Checker, type Invariant, watchAll } from "./invariant.js";
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "./isr.js";
 import {
@@ -103,6 +104,7 @@ export const INVARIANTS: readonly Invariant[] = [
   partitionEpochs,
   oneLeaderPerEpoch,
   leaderInIsrOrElr,
+  leaderElected,
   isrByCompareAndSet,
   laggardsLeave,
   minIsr,
@@ -118,6 +120,7 @@ export const INVARIANTS: readonly Invariant[] = [
   replacedLeaderSilent,
   lineage,
   noTruncationBelowHw,
+  ownHighWatermarkKept,
   committedKept,
   replicasComplete,
   deletedStaysDeleted,

@@ -163,7 +163,7 @@ export const laggardsLeave: Invariant = {
   },
 };
 
-/** A replica is no longer eligible once it has reported a new disk or lost records that an injected fault explains. */
+/** A replica leaves the ISR and the ELR with a new disk, an old copy, or lost records that an injected fault explains. */
 export const minIsr: Invariant = {
   name: "min-isr",
   source: "KIP-966",
@@ -181,7 +181,7 @@ export const minIsr: Invariant = {
         .filter((id) => !has.includes(id))
         .every(
           (id) =>
-            (controllers.renewed.has(id) || controllers.hasLost(id, before)) &&
+            (controllers.renewed.has(id) || controllers.hasLost(id, before) || run.hasOldCopy?.(id) === true) &&
             injected.explainsLoss(id, topic, before),
         );
       if (!excused)

@@ -1,5 +1,4 @@
 /** Invariants of partition leader elections and epochs. */
-import { damagedReplicas } from "../../../controller/metadata/replica-standing.js";
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import { partitionsOf } from "../find-active-controller.js";
 import { isUncleanEnabled } from "../cluster-health-checks.js";
@@ -82,7 +81,7 @@ export const oneLeaderPerEpoch: Invariant = {
 export const leaderInIsrOrElr: Invariant = {
   name: "leader-in-isr-or-elr",
   source: "KIP-966",
-  says: "A leader is elected from the ISR or the eligible leader replicas (ELR), or wins a log comparison as a former member. If both are empty, the replica with the longest log is elected. Any other election is unclean, and has to be enabled or requested.",
+  says: "A leader is elected from the ISR or the eligible leader replicas (ELR), or wins a comparison of logs after a crash. Unless both are empty, an unclean election has to be enabled or requested.",
   watch(run, { metadata, controllers }, violate) {
     metadata.onRow.on((row) => {
       const { topic, before, change, members, position, image } = row;
@@ -96,9 +95,9 @@ export const leaderInIsrOrElr: Invariant = {
       if (broker === null || broker.fenced)
         return report(`broker ${leader} is elected but is ${broker === null ? "not registered" : "fenced"}`);
       // At the end of a reassignment the leader has requested the remaining ISR, which isr-by-compare-and-set checks.
-      // A former eligible replica may win a comparison, and after a crash any replica: see committed-kept.
+      // After a crash, any replica may win the comparison of logs: see committed-kept.
       const eligible =
-        [...before.isr, ...before.elr, ...damagedReplicas(before)].includes(leader) ||
+        [...before.isr, ...before.elr, ...before.lastKnownElr].includes(leader) ||
         (before.leader === null && before.unchecked !== undefined) ||
         members.removing.length < before.removing.length;
       if (!eligible && !change.unclean) return report(`broker ${leader} is elected, but was in neither: ${sets}`);

@@ -276,14 +276,25 @@ export const committedKept: Invariant = {
 export const deletedStaysDeleted: Invariant = {
   name: "deleted-stays-deleted",
   source: "KIP-107",
-  says: "Records whose deletion was acknowledged do not reappear after a leader change.",
-  watch(run, { clients, logs, metadata, uncommitted }, violate) {
+  says: "Records whose deletion was acknowledged do not reappear after a leader change, even if the new leader has lost its log start offset, as long as another eligible replica has it.",
+  watch(run, { brokers, clients, eligible, logs, metadata, uncommitted }, violate) {
     /** Partition → highest acknowledged log start offset. */
     const deleted = new Map<PartitionBatches, number>();
     const keptBy = (id: number, facts: PartitionBatches): number => {
       const replica = logs.replicaOf(id, facts);
       return replica === null ? 0 : Math.max(replica.durableStart, replica.checkpointedStart);
     };
+    eligible.onElection.on(({ before, eligible: ids }) => {
+      const facts = logs.partitions.get(`${before.topicId}/${before.index}`);
+      if (facts === undefined || !deleted.has(facts) || !ids.every((id) => run.isCorrupt(id))) return;
+      deleted.set(facts, Math.min(deleted.get(facts) ?? 0, Math.max(...ids.map((id) => keptBy(id, facts)))));
+    });
+    brokers.onMark.on(({ node, replica: { facts }, row }) => {
+      const start = deleted.get(facts) ?? 0;
+      if (row.role !== "leader" || row.start >= start || facts.hasLost) return;
+      if (metadata.image.topicById(facts.topicId)?.partition(facts.partition)?.leaderEpoch === row.epoch)
+        violate(`node ${node} leads ${facts.name} from offset ${row.start}, but records below ${start} were deleted`);
+    });
     metadata.onRow.on(({ before, change }) => {
       const facts = logs.partitions.get(`${before.topicId}/${before.index}`);
       const start = facts === undefined ? undefined : deleted.get(facts);

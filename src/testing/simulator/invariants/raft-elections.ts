@@ -37,7 +37,7 @@ export const voteOnceDurably: Invariant = {
   source: "Raft §5.2 and figure 2",
   says: "A voter votes for only one candidate per term, and its vote is on disk before it is sent. A node that has lost its vote file never votes with its old directory id.",
   only: "raft",
-  watch(_, { raft }, violate) {
+  watch(run, { raft }, violate) {
     const votes = new Map<string, string>();
     const newest = new Map<string, Vote>();
     const forgetful = new Set<string>();
@@ -45,14 +45,14 @@ export const voteOnceDurably: Invariant = {
       const known = getOrInsert(votes, `${key} ${term}`, () => candidate);
       if (known !== candidate) violate(`${key} votes for ${known} and for ${candidate} in term ${term}`);
     };
-    raft.onVoteDurable.on(({ node: { key }, now }) => {
+    raft.onVoteDurable.on(({ node: { id, key }, now }) => {
       if (key === null) return;
       const before = newest.get(key);
       // The same file, reread after a restart.
       if (before?.term === now.term && before.votedFor === now.votedFor) return;
       if (forgetful.has(key))
         return violate(`${key} has lost its vote file, and writes a new one with the same directory id`);
-      if (before !== undefined && now.term < before.term)
+      if (before !== undefined && now.term < before.term && run.hasOldCopy?.(id) !== true)
         violate(`the durable term of ${key} decreases from ${before.term} to ${now.term}`);
       newest.set(key, now);
       if (now.votedFor !== null) once(key, now.term, now.votedFor);
@@ -156,6 +156,7 @@ export const leaderCompleteness: Invariant = {
       );
     });
     const votes = ({ node, key, message }: SentRaftMessage) => {
+      if (run.hasOldCopy?.(node.id) === true) return; // the other voters have those entries
       let last = raft.committedEnd;
       while (last > 0 && raft.committed[last]?.durableOn.has(key) !== true) last--;
       const fact = raft.committed[last];

@@ -9,6 +9,7 @@ import { FILE_DAMAGE_KINDS } from "../faults/injector-registry.js";
 import { withScrub } from "./random-file-damage.js";
 import { drawTiering, PLAIN_SETTINGS, RESTART_MS } from "./random-plan.js";
 import { damagedDeletions, damagedTable } from "./narrow-damage-profiles.js";
+import { lateReplicas, lostLogStart, lostMachine, oldCopy } from "./narrow-outage-profiles.js";
 import {
   fault,
   IDS,
@@ -249,6 +250,11 @@ const PROFILES = {
   /** Crashes and network partitions interrupt the repairs. */
   "interrupted-repair": (seeded) =>
     swarm(seeded, ["segment-corrupted", "file-removed", "kill-at-call", "power-loss", "isolate"]),
+
+  "lost-machine": lostMachine,
+  "old-copy": oldCopy,
+  "late-replicas": lateReplicas,
+  "lost-log-start": lostLogStart,
 } satisfies { readonly [name: string]: Profile };
 
 export type NarrowProfile = keyof typeof PROFILES;
@@ -275,7 +281,7 @@ function planOf(seed: string, profile: NarrowProfile): Plan {
     seed,
     nodes: IDS.length,
     phases: { faultsMs, coreMs: 0, healedMs: RECOVERY_MS, ...phases },
-    core: IDS,
+    core: Array.from({ length: others.nodes ?? IDS.length }, (_, i) => i + 1),
     settings: { ...PLAIN_SETTINGS, ...settings },
     restartMs: RESTART_MS,
     ...others,

@@ -226,6 +226,7 @@ const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
   slowness: within(1, MANY),
   state: oneOf("stalled", "black-hole"),
   syncMs: ms(0),
+  taken: oneOf("running", "stopped"),
   to: oneOf("all", "one"),
   transactions: flag,
   upMs: ms(1),
@@ -257,6 +258,8 @@ const TOPIC = object({
       : reject(value, at, "must be letters, digits, dots, - and _"),
   partitions: whole(1, 1_000),
   replicas: (value, at, around) => whole(1, around.nodes)(value, at, around),
+  /** The brokers on which the replicas are placed in turn. By default, the controller chooses. */
+  brokers: optional(ids),
   configs,
   /** Settings that are changed later, when the topic has records. */
   altered: optional(object({ atMs: ms(0), configs })),

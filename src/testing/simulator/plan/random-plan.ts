@@ -9,6 +9,7 @@ import { MEMBERS } from "../cluster/ensemble-member.js";
 import {
   BUCKET_KINDS,
   FAULT_INJECTORS,
+  OUTAGE_KINDS,
   STALL_KINDS,
   SWARM_KINDS,
   ZOOKEEPER_KINDS,
@@ -53,6 +54,7 @@ const HEALED_MS = 60_000;
 /** The fraction of seeds that get each feature. */
 const WITH_DISTANT_NODE = 0.25;
 const WITH_STALLS = 0.25;
+const WITH_OUTAGES = 0.3;
 export const RESTART_MS: readonly number[] = [30, 800];
 
 export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan {
@@ -329,11 +331,21 @@ function drawFaults(
   const ofDisks = seeded.fork("disks");
   const stalls = seeded.fork("stalls");
   const hasStalls = typeof wanted !== "object" && !disks.isAlone && stalls.chance(WITH_STALLS);
+  const outages = seeded.fork("outages");
+  const hasOutages = typeof wanted !== "object" && !disks.isAlone && ids.length >= 3 && outages.chance(WITH_OUTAGES);
   return [
+    ...apart(drawTimes(outages, hasOutages ? outages.shuffled(OUTAGE_KINDS) : [], { ids, faultsMs, everyMs: 8_000 })),
     ...drawTimes(stalls, hasStalls ? stalls.shuffled(STALL_KINDS) : [], { ids, faultsMs, everyMs: 8_000 }),
     ...drawTimes(seeded, kinds, { ids, faultsMs, everyMs: logUniform(seeded.fork("pace"), 700, 7_000) }),
     ...drawTimes(ofDisks, disks.kinds, { ids, faultsMs, everyMs: logUniform(ofDisks.fork("pace"), 3_000, 15_000) }),
   ].sort((a, b) => a.atMs - b.atMs);
+}
+
+/** Omits the faults that begin before an earlier one has ended. */
+function apart(faults: readonly FaultPlan[]): readonly FaultPlan[] {
+  const kept: FaultPlan[] = [];
+  for (const fault of faults) if (kept.every(({ atMs, forMs }) => atMs + forMs < fault.atMs)) kept.push(fault);
+  return kept;
 }
 
 /** @param everyMs typical time between faults */

@@ -1,6 +1,7 @@
 /**
- * Decides which committed records a run may lose. A loss takes an unclean election that the plan explains, and is
- * limited to the batches that the elected replica lacks at that moment:
+ * Decides which committed records a run may lose. A loss takes an unclean election that was asked for, or faults on
+ * every replica on which the election may rely. Waiting, for however long, permits none. It is limited to the batches
+ * that the elected replica lacks at that moment:
  *
  *     committed in epoch 3    ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒
  *     elected in epoch 4      ▒▒▒▒▒▒▒▒▒░░░░░░░░░░░░      ░ is written in epoch 4, and checked like any other record
@@ -9,13 +10,14 @@
  * The same holds for topics that do not wait for fsync. A replica that has lost its page cache must report that, so
  * such a topic loses records only after its last eligible replica has done so.
  */
-import { damagedReplicas } from "../../../controller/metadata/replica-standing.js";
 import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
+import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { isUncleanEnabled } from "../cluster-health-checks.js";
 import type { Excuse } from "../invariant-exemptions.js";
 import { getOrInsert } from "../map-helpers.js";
 import type { AllowedLoss, Run } from "../run-types.js";
 import type { ControllerProbe } from "./controller-probe.js";
+import type { Election, EligibleReplicas } from "./eligible-replicas.js";
 import type { InjectedFaults } from "./injected-faults.js";
 import type { LogProbe } from "./log-probe.js";
 import type { MetadataProbe, RowChanged } from "./metadata-probe.js";
@@ -28,15 +30,12 @@ interface Sources {
   readonly brokers: BrokerProbe;
   readonly controllers: ControllerProbe;
   readonly injected: InjectedFaults;
+  readonly eligible: EligibleReplicas;
 }
-
-/** How long an election waits to compare a crashed replica with another, on the fastest clock. */
-const COMPARISON_WAIT_MS = { silent: 9_000, discarded: 270_000 } as const;
 
 export class AllowedLosses {
   /** Partition → its last non-empty set of ISR and ELR members. */
   readonly #lastEligible = new Map<PartitionBatches, readonly number[]>();
-  readonly #leaderlessSinceMs = new Map<PartitionBatches, number>();
 
   constructor(
     private readonly run: Run,
@@ -46,10 +45,13 @@ export class AllowedLosses {
       const { topic, before, change } = row;
       const facts = probes.logs.partition(before.topicId, topic, before.index);
       if (before.isr.length + before.elr.length > 0) this.#lastEligible.set(facts, [...before.isr, ...before.elr]);
-      if (change.unclean) this.#onUncleanElection(facts, row);
-      else if (change.leader !== null && change.leader !== before.leader) this.#onElection(facts, change.leader, row);
       if (!change.unclean) this.#onReassignment(facts, row);
-      if (before.leader !== null && change.leader === null) this.#leaderlessSinceMs.set(facts, run.sim.nowMs);
+    });
+    probes.eligible.onElection.on((election) => {
+      const { topic, before, change } = election;
+      const facts = probes.logs.partition(before.topicId, topic, before.index);
+      if (change.unclean) this.#onUncleanElection(facts, election);
+      else this.#onElection(facts, election);
     });
     probes.brokers.onDeposedCommit.on(({ facts, epoch, end }) => {
       for (const loss of run.losses.get(facts.key) ?? [])
@@ -61,57 +63,46 @@ export class AllowedLosses {
   }
 
   /** The controller's `unclean` flag alone justifies no loss. */
-  #onUncleanElection(facts: PartitionBatches, { topic, before, change, image }: RowChanged): void {
+  #onUncleanElection(facts: PartitionBatches, election: Election): void {
+    const { topic, before, change, image, leader } = election;
     const { run } = this;
     const { controllers, injected } = this.probes;
-    const eligible = this.#lastEligible.get(facts) ?? before.replicas;
+    const listed = [...before.isr, ...before.elr];
+    const eligible = listed.length > 0 ? listed : (this.#lastEligible.get(facts) ?? before.replicas);
     const isAllowed = controllers.uncleanAsked || isUncleanEnabled(run.plan, image, topic);
     if (!isAllowed && !eligible.every((id) => injected.explainsLoss(id, topic, before))) return;
     run.uncleanlyLed.add(facts.name);
     run.excuse?.("unclean-election", facts.key);
     // A torn write, or a fault that was repaired, explains a report of lost records, but costs no committed record.
     if (!isAllowed && !eligible.every((id) => injected.mayLackCommitted(id, topic, before))) return;
-    this.#rollBack(facts, this.#firstLacking(facts, change.isr), change.leaderEpoch);
+    // Unless somebody has asked for the election, the longest log wins it.
+    const compared = isAllowed ? [] : readableOf(election);
+    this.#rollBack(facts, this.#firstLackedByAll(facts, [leader, ...compared]), change.leaderEpoch);
   }
 
   /**
-   * A replica whose list of non-durable replicas is damaged reports a power loss only as a crash, and stays eligible.
-   * The election is then clean, but still compares the logs, so it may lose only what no eligible replica has.
-   * @returns whether records are lost
+   * A clean election may lose only what none of the replicas has on which it may rely. These are all eligible ones, or
+   * the running ones if there are two, and one of them cannot notice its own loss.
    */
-  #onUnreportedPowerLoss(facts: PartitionBatches, leader: number, { topic, before, change }: RowChanged): boolean {
+  #onElection(facts: PartitionBatches, election: Election): void {
     const { run } = this;
+    const { topic, before, change, image, leader } = election;
     const { injected } = this.probes;
-    const eligible = [...before.isr, ...before.elr];
-    const hasNotReported = (id: number) =>
-      run.damaged?.lostNonDurableLists.has(id) === true && injected.hasLostPower(id, facts);
-    // The leader may be a former eligible replica that has won the comparison.
-    if (!facts.nonDurable || !eligible.some(hasNotReported)) return false;
-    const compared = [...eligible, ...damagedReplicas(before)];
-    if (!compared.every((id) => injected.mayLackCommitted(id, topic, before))) return false;
-    const from = Math.max(...[leader, ...compared].map((id) => this.#firstLacking(facts, [id])));
-    if (from >= Math.max(facts.committedEnd, facts.unreadEnd)) return false;
-    run.uncleanlyLed.add(facts.name);
-    this.#rollBack(facts, from, change.leaderEpoch);
-    return true;
-  }
-
-  /** A damaged tail is lost if no other replica is eligible, or if none has reported its log end in time. */
-  #onElection(facts: PartitionBatches, leader: number, row: RowChanged): void {
-    const { run } = this;
-    const { before, change } = row;
-    if (this.#onUnreportedPowerLoss(facts, leader, row)) return;
-    const damage = run.damaged?.of(leader, facts.topicId, facts.partition) ?? null;
-    if (damage === null || damage.tailFrom === Infinity) return;
-    const isAlone = [...before.isr, ...before.elr].every(
-      (id) => id === leader || conditionOf(before, id) === "offline",
-    );
-    const waitedMs = before.leader === null ? run.sim.nowMs - (this.#leaderlessSinceMs.get(facts) ?? 0) : 0;
-    if (!isAlone && waitedMs < COMPARISON_WAIT_MS[damage.isSilent ? "silent" : "discarded"]) return;
-    const from = Math.max(damage.tailFrom, this.#firstLacking(facts, [leader]));
+    const damageOf = (id: NodeId) => run.damaged?.of(id, facts.topicId, facts.partition) ?? null;
+    const isUnaware = (id: NodeId) =>
+      run.hasOldCopy?.(id) === true ||
+      damageOf(id)?.isSilent === true ||
+      (facts.nonDurable && run.damaged?.lostNonDurableLists.has(id) === true && injected.hasLostPower(id, facts));
+    const mayLack = (id: NodeId) =>
+      (damageOf(id)?.tailFrom ?? Infinity) < Infinity || injected.mayLackCommitted(id, topic, before);
+    const readable = readableOf(election);
+    const running = readable.filter((id) => image.broker(id)?.fenced === false);
+    const relied = running.length > 1 && running.some(isUnaware) ? running : readable;
+    if (relied.length === 0 || !relied.every(mayLack)) return;
+    const from = this.#firstLackedByAll(facts, [leader, ...relied]);
     if (from >= Math.max(facts.committedEnd, facts.unreadEnd)) return;
     run.uncleanlyLed.add(facts.name);
-    run.excuse?.("uncompared-tail", facts.key);
+    run.excuse?.("no-complete-replica", facts.key);
     this.#rollBack(facts, from, change.leaderEpoch);
   }
 
@@ -148,6 +139,10 @@ export class AllowedLosses {
     if (facts.topic.startsWith("__")) this.run.excuse?.("unchecked-partition", facts.key);
   }
 
+  #firstLackedByAll(facts: PartitionBatches, nodes: readonly number[]): number {
+    return Math.max(...nodes.map((id) => this.#firstLacking(facts, [id])));
+  }
+
   /** The first committed offset that is not in the bucket, and that one of these nodes lacks. */
   #firstLacking(facts: PartitionBatches, nodes: readonly number[]): number {
     const lacking = nodes.map((id) => {
@@ -165,4 +160,8 @@ export class AllowedLosses {
     });
     return Math.min(facts.committedEnd, Math.max(facts.tierEnd, Math.min(...lacking)));
   }
+}
+
+function readableOf({ eligible, before }: Election): readonly NodeId[] {
+  return eligible.filter((id) => conditionOf(before, id) !== "offline");
 }

@@ -18,6 +18,7 @@ import { RpcReassembler } from "./rpc-reassembler.js";
 import { EventListeners } from "./event-listeners.js";
 
 export type IsrRequest = Extract<BrokerRequest, { kind: "alter-isr" }>["changes"][number] & { readonly from: number };
+export type Registration = Extract<BrokerRequest, { kind: "register" }>["broker"];
 export type Registered = { readonly to: number; readonly epoch: bigint };
 
 /** The number of recent ISR change requests to keep. Older requests are irrelevant. */
@@ -65,10 +66,9 @@ export class ControllerProbe {
   /** Emitted when a controller rejects a broker's request or one of its ISR changes. */
   readonly onRejected = new EventListeners<{ readonly to: number; readonly error: string }>();
   readonly onAdminError = new EventListeners<string>();
-  readonly onRegister = new EventListeners<{
-    readonly from: number;
-    readonly ask: Extract<BrokerRequest, { kind: "register" }>["broker"];
-  }>();
+  readonly onRegister = new EventListeners<{ readonly from: number; readonly ask: Registration }>();
+  /** A controller has answered a registration or a heartbeat. */
+  readonly onHeard = new EventListeners<{ readonly from: number; readonly to: number }>();
   /** A batch of the metadata feed, or the position up to which a controller considers it committed. */
   readonly onFed = new EventListeners<{
     readonly by: number;
@@ -140,11 +140,15 @@ export class ControllerProbe {
         if ("ends" in message) {
           const { applied, ends, stopping, hanging } = message;
           this.onHeartbeat.emit({ from, applied, ends, stopping, yields: stopping || hanging === true });
-        } else if (!message.fenced && message.unconfirmed !== true) this.onStands.emit({ from, to });
+          return;
+        }
+        this.onHeard.emit({ from, to });
+        if (!message.fenced && message.unconfirmed !== true) this.onStands.emit({ from, to });
         return;
       case "registered":
         this.registering.delete(to);
         this.onSession.emit({ from, to });
+        this.onHeard.emit({ from, to });
         if (message.epoch === undefined) return; // with ZooKeeper a broker knows its epoch before it registers
         this.onRegistered.emit({ to, epoch: message.epoch });
         if (!message.fenced) this.onStands.emit({ from, to });

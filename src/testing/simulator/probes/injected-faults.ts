@@ -18,6 +18,7 @@ import type { PartitionBatches } from "./partition-batches.js";
 const DESTRUCTIVE: readonly string[] = [
   "bit-flipped",
   "disk-wiped",
+  "old-copy-restored",
   "node-file-damaged",
   "volume-replaced",
   "volume-failed",
@@ -25,6 +26,13 @@ const DESTRUCTIVE: readonly string[] = [
   "sync-lied",
 ];
 const IO_ERRORS: readonly string[] = [...DESTRUCTIVE, "write-failed", "read-failed"];
+const TEARS: readonly string[] = [
+  ...IO_ERRORS,
+  ...["flipped", "shortened", "removed", "unreadable"].map((kind) => `file-${kind}`),
+  "page-lost",
+  "name-lost",
+  "disk-full",
+];
 const CRASHES: readonly string[] = ["killed", "power-lost", "write-failed", "read-failed"];
 /** A disk call also takes long if the thread that awaits it does not run. */
 const DELAYS: readonly string[] = ["disk-stalled", "disk-slow", "call-slow", "frozen", "busy"];
@@ -137,6 +145,15 @@ export class InjectedFaults {
   mayLackCommitted(node: number, topic: string, { topicId, index }: PartitionId): boolean {
     const key = `${topicId}/${index}`;
     return this.#hadLoss(node, topic, this.probes.logs.partitions.get(key), this.#settled.get(`${node}/${key}`));
+  }
+
+  /** Whether recovery may have found data to discard since then. A kill between two writes leaves none. */
+  mayHaveDiscarded(node: number, topic: string, { topicId, index }: PartitionId): boolean {
+    const key = `${topicId}/${index}`;
+    const facts = this.probes.logs.partitions.get(key);
+    const since = this.#settled.get(`${node}/${key}`);
+    if (this.#hadLoss(node, topic, facts, since) || this.#had(node, TEARS, since)) return true;
+    return facts !== undefined && (facts.compacted || this.#torn.get(facts)?.has(node) === true);
   }
 
   /** Whether the node has lost power since the replica was last intact and in sync. */

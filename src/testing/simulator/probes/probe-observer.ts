@@ -12,7 +12,7 @@
 import { METHOD as RAFT } from "../../../controller/raft/wire.js";
 import type { FileContent, SyncSnapshot } from "../../sim-host/file-content.js";
 import type { Observer, DiskIdentity, ObservedLife, ObservedConnection } from "../../sim-host/io-observer.js";
-import { type SimNode, absolute, BROKER_PORT, DATA } from "../cluster/node.js";
+import { type SimNode, BROKER_PORT } from "../cluster/node.js";
 import type { Run } from "../run-types.js";
 import { AllowedLosses } from "./allowed-losses.js";
 import { BrokerProbe } from "./broker-probe.js";
@@ -29,6 +29,7 @@ import { RaftProbe } from "./raft-probe.js";
 import { RaftNode } from "./raft-files-probe.js";
 import { DiskSpaceProbe } from "./disk-space-probe.js";
 import { isJournal } from "./journal-probe.js";
+import { EligibleReplicas } from "./eligible-replicas.js";
 import { EventListeners } from "./event-listeners.js";
 import { ShareProbe } from "./share-probe.js";
 import { TierProbe } from "./tier-probe.js";
@@ -44,6 +45,7 @@ interface Watched {
 export type Probes = ReturnType<typeof bareProbes> & {
   readonly diskSpace: DiskSpaceProbe;
   readonly injected: InjectedFaults;
+  readonly eligible: EligibleReplicas;
   readonly tiers: TierProbe;
   readonly damagedObjects: DamagedObjects;
 };
@@ -106,10 +108,14 @@ export class ProbeObserver implements Observer {
   ) {
     const bare = bareProbes(run.plan.coordination);
     const tiers = new TierProbe(run.sim.bucket, bare.metadata, bare.logs);
+    const injected = new InjectedFaults(run, bare);
+    const eligible = new EligibleReplicas(run, { ...bare, injected });
+    run.canElect = (partition, nodes) => eligible.reasonToElect(partition, (id) => nodes.includes(id)) !== null;
     this.probes = {
       ...bare,
       diskSpace: new DiskSpaceProbe(run, bare.raft),
-      injected: new InjectedFaults(run, bare),
+      injected,
+      eligible,
       tiers,
       damagedObjects: new DamagedObjects(run, { ...bare, tiers }),
     };
@@ -117,7 +123,7 @@ export class ProbeObserver implements Observer {
     if (run.damaged !== undefined) logs.watchDamage(run.damaged);
     for (const node of run.cluster.nodes) {
       const { disk, name } = node.machine;
-      const quorumDirectory = `${absolute(node.config.coordinator === "raft" ? node.config.metadataDirectory : DATA)}/quorum`;
+      const { quorumDirectory } = node;
       const raftNode = new RaftNode(node.id, quorumDirectory, disk, raft.facts, raft);
       raft.addNode(raftNode);
       logs.addNode(node.id, disk, node.logDirs, () => node.offlineLogDirs);

@@ -239,6 +239,13 @@ export class LogReplica extends SegmentDirectory<BatchFact> implements RecordFil
     return found?.base === base ? found : null;
   }
 
+  /** The last written batch that ends at or below an offset. */
+  batchBefore(end: number): BatchFact | null {
+    const list = this.#segmentFor(end - 1, "written")?.written ?? [];
+    const found = list[lowerBound(list, end) - 1]?.record;
+    return found !== undefined && found.last < end ? found : null;
+  }
+
   get segments(): readonly SegmentBytes[] {
     return this.written.map(bytesOf);
   }

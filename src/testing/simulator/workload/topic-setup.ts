@@ -57,11 +57,11 @@ export class TopicSetup implements Actor {
       const link = await this.#view.any();
       if (link === null) continue;
       if (this.#groups.length > 0 && !(await this.#configure(link))) continue;
-      const topics = this.#left.map(({ name, partitions, replicas, configs }) => ({
+      const topics = this.#left.map(({ name, partitions, replicas, brokers, configs }) => ({
         name,
-        numPartitions: partitions,
-        replicationFactor: replicas,
-        assignments: [],
+        ...(brokers === undefined
+          ? { numPartitions: partitions, replicationFactor: replicas, assignments: [] }
+          : { numPartitions: -1, replicationFactor: -1, assignments: placed(partitions, replicas, brokers) }),
         configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
       }));
       const response = await link.ask(
@@ -102,6 +102,13 @@ export class TopicSetup implements Actor {
     this.#groups = this.#groups.filter(({ group }) => !done.includes(group));
     return this.#groups.length === 0;
   }
+}
+
+function placed(partitions: number, replicas: number, brokers: readonly number[]) {
+  return Array.from({ length: partitions }, (_, partitionIndex) => {
+    const first = partitionIndex % brokers.length;
+    return { partitionIndex, brokerIds: [...brokers.slice(first), ...brokers.slice(0, first)].slice(0, replicas) };
+  });
 }
 
 /** @returns the names of the resources that were altered */

@@ -39,6 +39,7 @@ import {
   lostLogLeavesIsr,
   replicasLeaveLast,
 } from "../../../../src/testing/simulator/invariants/leadership.js";
+import { ownHighWatermarkKept } from "../../../../src/testing/simulator/invariants/elections.js";
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "../../../../src/testing/simulator/invariants/isr.js";
 import { producerIdBlocks, topicIds } from "../../../../src/testing/simulator/invariants/topic-and-producer-ids.js";
 import { producerState, sequencesContiguous } from "../../../../src/testing/simulator/invariants/producers.js";
@@ -1126,6 +1127,42 @@ async function runUntil({ sim }: Stage, atMs: number): Promise<void> {
   await sim.run(atMs);
 }
 
+function shorten(stage: Stage, node: number, end: number): void {
+  const path = `${stage.folder(node)}/00000000000000000000.log`;
+  stage.truncate(node, path, end * batchBytes({ offset: 0 }).length);
+  stage.sync(node, path);
+}
+
+describe("own-high-watermark-kept", () => {
+  /** Node 2 has offsets 0 to 2, and has learned high watermark 2. */
+  function following(): Stage {
+    const stage = new Stage(ownHighWatermarkKept);
+    stage.metadata(...BROKERS, MADE);
+    stage.append(2, batches(0, 1, 2));
+    stage.mark(2, { epoch: 0, highWatermark: 2, isr: all });
+    return stage;
+  }
+
+  test.each([
+    [2, 0],
+    [1, 1],
+  ])("a truncation to %i causes %i violations", (end, violations) => {
+    const stage = following();
+    shorten(stage, 2, end);
+    expect(stage.violations).toHaveLength(violations);
+  });
+
+  test.each([
+    [1, 0],
+    [2, 1],
+  ])("a truncation to 1, after a loss from offset %i was allowed, causes %i violations", (from, violations) => {
+    const stage = following();
+    stage.run.losses.set(`${topicId}/0`, [{ topic: "t", from, end: 2, epoch: 1 }]);
+    shorten(stage, 2, 1);
+    expect(stage.violations).toHaveLength(violations);
+  });
+});
+
 describe("allowed losses", () => {
   const ELECTED = { isr: [2], leader: 2, leaderEpoch: 1, partitionEpoch: 2, unclean: true };
   const PARTITION = { topic: "t", topicId, index: 0, number: 0, text: "t-0" };
@@ -1207,7 +1244,34 @@ describe("allowed losses", () => {
   ])("after %s on the last eligible replica, with kontiki.acks.durable=%s, %j may be lost", (effect, durable, lost) => {
     const stage = lagging({ "kontiki.acks.durable": durable });
     stage.sim.tookEffect(effect, "n1");
+    shorten(stage, 1, 1);
     tellRow(stage, ELECTED);
+    expect(losable(stage)).toEqual(lost);
+  });
+
+  test("an election that nobody has asked for may lose only what the eligible replicas lack too", () => {
+    const stage = lagging();
+    stage.sim.tookEffect("sync-failed", "n1");
+    shorten(stage, 1, 2);
+    tellRow(stage, ELECTED);
+    expect(losable(stage)).toEqual([2]);
+  });
+
+  test.each([
+    [[1], [2]],
+    [[1, 3], []],
+  ])("if the ISR is %j and only node 1 is damaged, electing it an hour later may lose %j", async (isr, lost) => {
+    const stage = new Stage(committedKept);
+    const made = [...MADE, configured({ "min.insync.replicas": "1" })];
+    stage.metadata(...BROKERS, made, changed({ isr, leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
+    for (const node of isr) stage.append(node, batches(0, 1, 2));
+    stage.mark(1, { epoch: 0, highWatermark: 3, isr });
+    stage.sim.tookEffect("sync-failed", "n1");
+    shorten(stage, 1, 2);
+    await runUntil(stage, 3_600_000);
+    const { metadata } = stage.probes;
+    for (const [i, leader] of [null, 1].entries())
+      metadata.applied(90 + i, new Uint8Array(), changed({ isr, leader, leaderEpoch: 1 + i, partitionEpoch: 2 + i }));
     expect(losable(stage)).toEqual(lost);
   });
 
