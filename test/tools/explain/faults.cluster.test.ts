@@ -225,9 +225,9 @@ test("a partition that rejects writes is traced to its broker's full disk", asyn
 
 test("slow disk: while its replica is in the ISR, the advice shows the requests that wait for it", async () => {
   const stage = await Stage.with(TOPICS);
-  stage.machine(3).disk.fault({ slowness: 1_000 });
+  stage.machine(3).disk.fault({ syncMs: 1_500 });
   await stage.produce("orders", [1], 1);
-  stage.machine(3).disk.fault({ slowness: 30 });
+  stage.machine(3).disk.fault({ syncMs: 0, slowness: 30 });
   const slow = await stage.partition("orders");
   expectCauses(slow, "disk-slow");
   const [traced] = await Promise.all([stage.follow(slow.remedies[0]?.command), stage.produce("orders", [1], 8)]);
