@@ -39,7 +39,7 @@ import type { MemoryShare } from "../platform/world/memory-budget.js";
 import { ClientMemory } from "../broker/server/memory/client-memory.js";
 import { FetchSessions } from "../broker/server/fetch/sessions.js";
 import { openLogDirectories } from "../broker/replication/log-directories.js";
-import { crashReport, forgetCrash, previousBrokerEpoch } from "../broker/replication/report-crash.js";
+import { cleanShutdowns, crashReport, forgetCrash } from "../broker/replication/report-crash.js";
 import { ReplicaManager } from "../broker/replication/replica-manager.js";
 import type { ReplicasInspection } from "../broker/replication/request-types.js";
 import { CORDONED, coversAll } from "../controller/metadata/cordon.js";
@@ -323,7 +323,8 @@ export async function startBroker(
     cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),
     ...(config.exposure?.isRejected === true ? { exposed: config.exposure.why } : {}),
     // Epoch 0 admits a broker that was excluded from a takeover. Without logs, it has no conflicting records.
-    previousBrokerEpoch: directories.recovery.found === 0 ? 0n : previousBrokerEpoch(directories),
+    previousBrokerEpoch: directories.recovery.found === 0 ? 0n : (directories.online[0]?.previousBrokerEpoch ?? -1n),
+    cleanShutdowns: cleanShutdowns(directories),
     cleanShutdown: wasClean(),
     get crash() {
       return crashReport(directories);

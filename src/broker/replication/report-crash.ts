@@ -1,5 +1,5 @@
 /** Tells the controller, with the broker's registration, that its logs have been recovered from a crash. */
-import type { CrashReport } from "../../controller/coordination/broker-facing-interface.js";
+import type { BrokerRegistration, CrashReport } from "../../controller/coordination/broker-facing-interface.js";
 import type { LogDirectories } from "./log-directories.js";
 
 /** A registration is one message, so it names no more partitions than this. */
@@ -13,10 +13,13 @@ export function crashReport({ online }: Pick<LogDirectories, "online">): CrashRe
   return { discarded: lists.includes("all") || discarded.length > DISCARDED_MAX ? "all" : discarded };
 }
 
-/** The oldest broker epoch that a clean shutdown recorded, because one of several disks may be an older copy. */
-export function previousBrokerEpoch({ online }: Pick<LogDirectories, "online">): bigint {
-  const epochs = online.map((directory) => directory.previousBrokerEpoch).filter((epoch) => epoch >= 0n);
-  return epochs.reduce((a, b) => (b < a ? b : a), epochs[0] ?? -1n);
+/** Lets the controller recognize an older copy of a disk. */
+export function cleanShutdowns({
+  online,
+}: Pick<LogDirectories, "online">): NonNullable<BrokerRegistration["cleanShutdowns"]> {
+  return online.flatMap(({ directoryId: directory, previousBrokerEpoch: epoch }) =>
+    epoch < 0n ? [] : { directory, epoch },
+  );
 }
 
 /** Call this once the broker is unfenced: by then, the metadata has committed the report. */

@@ -41,8 +41,8 @@ export interface Heartbeat {
   readonly wish?: ShutdownWish;
   /** The broker supports `unconfirmed` in responses. Older builds do not. */
   readonly takesUnconfirmed?: true;
-  /** Unused, but a controller on 0.6.0 requires it. */
-  readonly ends: readonly [];
+  /** Only to or from 0.6.0: the reports for partitions without an ISR and ELR, which it takes in no other request. */
+  readonly ends: readonly Omit<LeaderlessEnd, "leaderEpoch">[];
   /** Older builds omit and ignore it. */
   readonly report?: PeerReport;
 }
@@ -129,6 +129,8 @@ export type ControllerResponse =
       readonly epoch?: bigint;
       readonly fenced: boolean;
       readonly conditions?: true;
+      /** Absent on 0.6.0, which needs `Heartbeat.ends`. */
+      readonly comparesAll?: true;
     } & Parts)
   | HeartbeatResponse
   | {
@@ -201,6 +203,7 @@ function isValid(request: BrokerRequest): boolean {
         isNodeId(broker.nodeId) &&
         list(broker.listeners) &&
         list(broker.lost) &&
+        list(broker.cleanShutdowns ?? []) &&
         (broker.crash == null || broker.crash.discarded === "all" || list(broker.crash.discarded)) &&
         list([broker.nodePort, broker.features]) &&
         typeof broker.clusterId === "string" &&
@@ -216,6 +219,7 @@ function isValid(request: BrokerRequest): boolean {
       return (
         typeof request.applied === "bigint" &&
         [request.stopping, request.hanging ?? false].every((one) => typeof one === "boolean") &&
+        list(request.ends) &&
         (request.report === undefined || isPeerReport(request.report)) &&
         isWish(request.wish)
       );

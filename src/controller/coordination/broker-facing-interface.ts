@@ -224,8 +224,9 @@ export interface BrokerRegistration {
   readonly logDirs?: readonly string[];
   /** Explains why the ACLs could be bypassed through unprotected controllers. If set, a new cluster does not start. */
   readonly exposed?: string;
-  /** The oldest broker epoch that a clean shutdown recorded: -1n if none, 0n after a takeover or without logs. */
-  readonly previousBrokerEpoch: bigint;
+  readonly previousBrokerEpoch: bigint; // -1n if unknown, 0n after a takeover or without logs
+  /** The broker epoch in which each directory was shut down cleanly, if it was. */
+  readonly cleanShutdowns?: readonly { readonly directory: Uuid; readonly epoch: bigint }[];
   readonly cleanShutdown: boolean;
   /** Set if the broker has crashed since it was last unfenced. */
   readonly crash?: CrashReport | null;

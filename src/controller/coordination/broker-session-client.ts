@@ -113,6 +113,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
       peers: this.peers,
       leaseMs: config.leaseMs,
       call: () => this.#call,
+      ends: () => this.#leaderless.forHeartbeat(this.image),
       isRegistered: () => this.#isRegistered,
       enter: (state) => this.#enter(state),
       redirect: (call, response) => this.#redirect(call, response),
@@ -370,7 +371,7 @@ export class BrokerSessionClient<M extends Membership = Membership> implements C
     this.keepsConditions = response.conditions === true;
     this.#lost = this.#lost.filter((one) => !lost.includes(one));
     this.#registered.notify();
-    this.#leaderless.onRegistered();
+    this.#leaderless.onRegistered(response);
     this.#heartbeats.hasNews = response.fenced;
     this.#enter(response.fenced ? "fenced" : "active");
     this.heartbeatSoon();

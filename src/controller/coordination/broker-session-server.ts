@@ -319,6 +319,7 @@ export class BrokerSessionServer {
   async #heartbeat(session: Session, id: NodeId, request: RequestOf<"heartbeat">): Promise<ControllerResponse> {
     const { log, host } = this.parts;
     host.onAlive(id, session.epoch, null);
+    if (request.ends.length > 0) this.parts.comparisons.note({ id, epoch: session.epoch }, request.ends);
     const mayRenew = host.mayRenew();
     let response = await this.#heartbeats.onHeartbeat(id, session, request);
     if (!mayRenew) {
@@ -346,6 +347,7 @@ export class BrokerSessionServer {
     const registeredResponse = (epoch: bigint, fenced: boolean): ControllerResponse => ({
       kind: "registered",
       conditions: true,
+      comparesAll: true,
       ...(parts && { parts }),
       ...(called === null ? { epoch } : {}), // otherwise the broker gets its epoch from ZooKeeper
       fenced,

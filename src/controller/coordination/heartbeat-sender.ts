@@ -12,7 +12,7 @@ import { DiskHealth } from "./disk-health.js";
 import type { Membership } from "./broker-membership-interface.js";
 import { needsHeartbeats, type PeerReports } from "./peer-reports.js";
 import type { ShutdownRequest } from "./shutdown/shutdown-request.js";
-import type { ResponseOf } from "./broker-controller-messages.js";
+import type { Heartbeat, ResponseOf } from "./broker-controller-messages.js";
 
 /** How often the broker checks for something to report, if the lease does not depend on heartbeats. */
 const NEWS_MS = 1_000;
@@ -30,6 +30,7 @@ export interface HeartbeatSession {
   readonly peers: PeerReports;
   readonly leaseMs: number;
   call(): RequestMultiplexer | null;
+  ends(): Heartbeat["ends"];
   isRegistered(): boolean;
   enter(state: SessionState): void;
   redirect(call: RequestMultiplexer, response: ResponseOf<"not-active">): void;
@@ -123,7 +124,7 @@ export class HeartbeatSender {
     const { session } = this;
     const { membership, shutdown } = session;
     const sentMs = this.world.clock.nowMs();
-    const said = this.#request(call);
+    const said = { ...this.#request(call), ends: session.ends() };
     const response = await call.ask(said, session.leaseMs * SILENCE_SHARE, "silence");
     this.#beating = false;
     if (session.call() !== call) return this.send();

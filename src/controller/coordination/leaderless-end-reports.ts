@@ -5,7 +5,8 @@
  */
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import type { World } from "../../platform/world/world.js";
-import type { ImageChanges } from "../metadata/image-interfaces.js";
+import type { ImageChanges, MetadataImage } from "../metadata/image-interfaces.js";
+import { hasNoIntactReplica } from "../metadata/replica-standing.js";
 import type { LeaderlessEnd } from "./broker-facing-interface.js";
 
 const REPORTS_MAX = 1_000;
@@ -18,6 +19,7 @@ export class LeaderlessEndReports {
   readonly #unsent = new Set<LeaderlessEnd>();
   #isRunning = false;
   #isClosed = false;
+  #needsHeartbeats = false;
 
   /** @param send resolves with whether the controller has received the reports */
   constructor(
@@ -42,9 +44,19 @@ export class LeaderlessEndReports {
   }
 
   /** The controller may be a new one, and reports from an earlier broker epoch no longer count. */
-  onRegistered(): void {
+  onRegistered({ comparesAll }: { readonly comparesAll?: true }): void {
+    this.#needsHeartbeats = comparesAll !== true;
     for (const ofTopic of this.#ends.values()) for (const end of ofTopic.values()) this.#unsent.add(end);
     this.#start();
+  }
+
+  /** The reports that a controller on 0.6.0 takes only from heartbeats. */
+  forHeartbeat(image: MetadataImage): readonly LeaderlessEnd[] {
+    if (!this.#needsHeartbeats) return [];
+    return [...this.#ends.values().flatMap((ofTopic) => ofTopic.values())].filter(({ topicId, partition }) => {
+      const p = image.topicById(topicId)?.partition(partition);
+      return p != null && hasNoIntactReplica(p);
+    });
   }
 
   close(): void {

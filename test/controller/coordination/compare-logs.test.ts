@@ -48,6 +48,7 @@ function report(cluster: Cluster, id: number, more: Partial<ConditionReport> = {
   cluster.commit(decideConditions(cluster.image, nodeId(id), [one], cluster.context));
 }
 
+const later = (start: number, highWatermark: number) => ({ epochs: [{ epoch: 2, start }], highWatermark });
 const corrupt = (base: number, next: number) => ({ lastCorrupt: { base, next } });
 
 describe("a replica that is removed from the ISR", () => {
@@ -97,6 +98,8 @@ describe("once all eligible replicas have reported", () => {
   test.each<[string, Ends, string]>([
     ["the longer log", { 2: [1, 9], 3: [1, 8] }, "2"],
     ["the longer log, even with a lower epoch", { 2: [1, 9], 3: [2, 8] }, "2"],
+    ["no log that a committed epoch has replaced, so the shorter one", { 2: [1, 99], 3: [2, 8, later(7, 8)] }, "3"],
+    ["the longer log, if the later epoch may be a flipped bit,", { 2: [1, 9], 3: [2, 8, later(7, 7)] }, "2"],
     ["the higher epoch of two equally long logs", { 2: [1, 9], 3: [2, 9] }, "3"],
     ["the longer log, even if all its records have expired", { 2: [-1, 9], 3: [1, 8] }, "2"],
     ["no ineligible replica whose log is in an older epoch", { 1: [0, 99], 2: [1, 9], 3: [1, 8] }, "2"],
@@ -217,6 +220,11 @@ describe("a replica that reported damage", () => {
     expect(leaders).toEqual([leader, leaderIfDiscarded]);
   });
 
+  test("does not lead with a range that only another corrupt log reaches, since it would hand over again", () => {
+    const cluster = afterLoss();
+    expect(cluster.compare({ 1: [1, 12, corrupt(9, 10)], 2: [1, 8], 3: [1, 12, corrupt(9, 10)] })).toBe("2");
+  });
+
   test("leads cleanly if its log is longer, and the other replica stays in the ELR", () => {
     const cluster = afterLoss();
     cluster.compare({ 1: [1, 5], 2: [1, 8], 3: [1, 9] });
@@ -257,7 +265,7 @@ describe("a replica that reported damage", () => {
 describe("if every eligible replica has a proven loss", () => {
   test.each<[string, (cluster: Cluster) => void]>([
     ["reported damage", (cluster) => cluster.lose(3)],
-    ["an older copy of its disk", (cluster) => cluster.restart(3, { previousBrokerEpoch: 1n })],
+    ["an older copy of its disk", (cluster) => cluster.restartFrom(3, 1n)],
   ])("such as %s, the ineligible ones are awaited too", (_, change) => {
     const cluster = withOneEligible();
     change(cluster);
@@ -275,8 +283,25 @@ describe("if every eligible replica has a proven loss", () => {
 
   test("nor does a clean shutdown in the last broker epoch", () => {
     const cluster = withOneEligible();
-    cluster.restart(3, { previousBrokerEpoch: cluster.image.broker(nodeId(3))?.epoch ?? -1n });
+    cluster.restartFrom(3, cluster.image.broker(nodeId(3))?.epoch ?? -1n);
     expect(cluster.p.leader).toBe(3);
+  });
+
+  test("nor does an old epoch on a disk that was absent from the last run", () => {
+    const cluster = withOneEligible();
+    const returned = directory(3, 1);
+    cluster.restart(3, {
+      directories: [directory(3, 0), returned],
+      cleanShutdowns: [{ directory: returned, epoch: 1n }],
+    });
+    expect(cluster.p.leader).toBe(3);
+  });
+
+  test("unregistering the last of them ends the wait", () => {
+    const cluster = afterOutage();
+    for (const id of [2, 3]) cluster.lose(id);
+    cluster.unregister(3);
+    expect(cluster.compare({ 1: [1, 5], 2: [1, 8] })).toBe("2");
   });
 
   test.each([[[3]], [[1, 2, 3]]])("and the last of %j has lost its directory, the operator decides", (brokers) => {

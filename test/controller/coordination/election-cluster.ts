@@ -17,7 +17,7 @@ import type { PartitionImage } from "../../../src/controller/metadata/image-inte
 import { checkImage } from "../../../src/controller/metadata/image-invariants.js";
 import { standingOf } from "../../../src/controller/metadata/replica-standing.js";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
-import { ids, Model } from "./model.js";
+import { directory, ids, Model } from "./model.js";
 
 export type Ends = {
   readonly [broker: number]: readonly [lastEpoch: number, end: number, more?: Partial<ReportedEnd>];
@@ -75,6 +75,11 @@ export class Cluster extends Model {
 
   crash(id: number, discarded: CrashReport["discarded"] = []): void {
     this.restart(id, { crash: { discarded } });
+  }
+
+  /** The broker returns from a clean shutdown in this epoch. */
+  restartFrom(id: number, epoch: bigint): void {
+    this.restart(id, { cleanShutdowns: [{ directory: directory(id, 0), epoch }] });
   }
 
   lose(id: number, more: { isMissing?: true } = {}): void {

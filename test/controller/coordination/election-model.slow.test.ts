@@ -13,6 +13,11 @@ const ORDERS = BROKERS.flatMap((a) => BROKERS.filter((b) => b !== a).map((b) => 
 const HISTORIES = [[], [1], [3], [1, 2], [3, 2]];
 /** The records below this offset were deleted on all replicas. */
 const START = 2;
+/** A copy from epoch 0 has uncommitted records where the other logs have epoch 1. */
+const EPOCHS = [
+  { epoch: 0, start: 0 },
+  { epoch: 1, start: 3 },
+];
 
 /** `loses`: the newest committed record, or the whole log. `isSilent`: neither broker nor controller can notice. */
 const FAULTS = {
@@ -22,6 +27,8 @@ const FAULTS = {
   "corrupt last batch": { loses: "newest", isSilent: false },
   "reported loss": { loses: "newest", isSilent: false },
   "older copy": { loses: "newest", isSilent: false },
+  "older copy that diverged": { loses: "newest", isSilent: false },
+  "running snapshot that diverged": { loses: "newest", isSilent: true },
   "missing directory": { loses: "all", isSilent: false },
   "new disk": { loses: "all", isSilent: false },
   "never returns": { loses: "all", isSilent: false },
@@ -55,7 +62,7 @@ function before(minIsr: number, history: readonly number[]) {
 function restart(cluster: Cluster, id: number, fault: Fault | undefined): void {
   if (cluster.image.broker(nodeId(id))?.fenced === false && fault === "new disk") cluster.fence(id);
   if (fault === "new disk") cluster.restart(id, { directories: [directory(id, 1)] });
-  else if (fault === "older copy") cluster.restart(id, { previousBrokerEpoch: 1n });
+  else if (fault?.startsWith("older copy")) cluster.restartFrom(id, 1n);
   else if (fault === "reported loss") cluster.lose(id);
   else if (fault === "missing directory") cluster.lose(id, { isMissing: true });
   else cluster.crash(id, fault === "torn write" || fault === "corrupt last batch" ? "all" : []);
@@ -70,7 +77,8 @@ function play(state: ReturnType<typeof before>, faults: Faults, order: readonly 
     for (const id of cluster.unheard) if (cluster.image.broker(nodeId(id))?.fenced === false) return;
     const [, id, start] = /^(\d) adopts (\d)$/.exec(cluster.p.leader === null ? cluster.compare(running) : "") ?? [];
     if (start === undefined) return;
-    running[Number(id)] = [0, running[Number(id)]?.[1] ?? 0, { start: Number(start) }];
+    const [lastEpoch = 0, end = 0, more] = running[Number(id)] ?? [];
+    running[Number(id)] = [lastEpoch, end, { ...more, start: Number(start) }];
     cluster.compare(running);
   };
   const miss = (ids: readonly number[]) => ids.forEach((id) => cluster.unheard.has(id) && cluster.fence(id));
@@ -82,7 +90,9 @@ function play(state: ReturnType<typeof before>, faults: Faults, order: readonly 
     if (fault === "never returns" || hasLeader()) continue;
     const { loses } = fault === undefined ? { loses: "nothing" } : FAULTS[fault];
     const end = loses === "all" ? 0 : (state.ends.get(id) ?? 0) - (loses === "newest" ? 1 : 0);
-    running[id] = [end === 0 ? -1 : 0, end, { start: end === 0 || fault === "lost start checkpoint" ? 0 : START }];
+    const start = fault === "lost start checkpoint" ? 0 : START;
+    if (fault?.endsWith("diverged")) running[id] = [0, 99, { start, highWatermark: 3, epochs: EPOCHS.slice(0, 1) }];
+    else running[id] = end === 0 ? [-1, 0, { start: 0 }] : [1, end, { start, highWatermark: 4, epochs: EPOCHS }];
     restart(cluster, id, fault);
     elect();
   }
@@ -115,7 +125,7 @@ test.each([1, 2].flatMap((minIsr) => HISTORIES.map((history) => [minIsr, history
         for (const isMissedFirst of [true, false]) {
           const { isUnaided, log } = play(state, faults, order, isMissedFirst);
           const note = (what: string) => violations.push(`${what}: ${[...faults].join(" ")}, order ${order.join("")}`);
-          if (log !== undefined && log[1] < committed && !mayLose) note("a committed record is lost");
+          if (log !== undefined && (log[0] < 1 || log[1] < committed) && !mayLose) note("a committed record is lost");
           if (log !== undefined && log[1] === 0) note("offsets restart at 0");
           if (log !== undefined && log[2]?.start !== START && !mayRestore) note("deleted records return");
           if (mustResume && !isUnaided) note("the partition stays offline");
@@ -123,6 +133,6 @@ test.each([1, 2].flatMap((minIsr) => HISTORIES.map((history) => [minIsr, history
           runs++;
         }
     }
-    expect([runs, violations.slice(0, 20)]).toEqual([3_252, []]);
+    expect([runs, violations.slice(0, 20)]).toEqual([4_764, []]);
   },
 );

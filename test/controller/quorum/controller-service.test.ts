@@ -1,5 +1,6 @@
 /** Controllers and brokers together in virtual time: registration, fencing, failover and the metadata feed. */
 import { describe, expect, test } from "vitest";
+import { LeaderlessEndReports } from "../../../src/controller/coordination/leaderless-end-reports.js";
 import { NO_UUID, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/branded-id-types.js";
 import { quorumSession, type QuorumMembership } from "../../../src/controller/quorum/quorum-membership.js";
 import type { BrokerSessionClient } from "../../../src/controller/coordination/broker-session-client.js";
@@ -559,6 +560,26 @@ describe("incarnations", () => {
     expect(cluster.partition()).toMatchObject({ leader: 2, isr: [2], recovering: true });
     expect(cluster.image.uncleanElections).toBe(1);
   });
+});
+
+test("a broker on 0.6.0 gets its last replica elected by the reports in its heartbeats, and vice versa", async () => {
+  const { cluster, a } = await three();
+  const topicId = await cluster.topic(a, [1]);
+  a.node.dead = true;
+  const broker = cluster.broker(1, { lost: [{ topicId, partition: 0 }] });
+  await cluster.active(broker);
+  const { leaderEpoch } = cluster.partition();
+  const reports = new LeaderlessEndReports(broker.client.world, () => Promise.resolve(true));
+  reports.add({ topicId, partition: 0, leaderEpoch, lastEpoch: 0, end: 5 });
+  expect(reports.forHeartbeat(cluster.image)).toEqual([]);
+  reports.onRegistered({});
+  const ends = reports.forHeartbeat(cluster.image).map(({ leaderEpoch: _, ...end }) => end);
+  void broker.client.ask(
+    { kind: "heartbeat", applied: cluster.image.position, stopping: false, ends },
+    "heartbeat",
+    500,
+  );
+  await cluster.net.until(() => cluster.partition().leader === 1, 2_000, "it leads");
 });
 
 describe("a broker with many partitions is fenced and unfenced in blocks", () => {

@@ -24,7 +24,6 @@ import {
   hasNoIntactReplica,
   isUnchecked,
   standingOf,
-  wasLastEligible,
   type Standing,
 } from "../../metadata/replica-standing.js";
 import type { LeaderlessEnd } from "../broker-facing-interface.js";
@@ -61,11 +60,12 @@ export function compareLogs(
     const unchecked = eligible.filter((id) => runs(id) && isUnchecked(p, id));
     return { is: "waiting", wait: { why, awaited, unchecked } } as const;
   };
-  const logs = p.replicas.flatMap((id) => {
+  const reported = p.replicas.flatMap((id) => {
     const report = reports.get(id);
     const isValid = report?.brokerEpoch === image.broker(id)?.epoch && report?.leaderEpoch === p.leaderEpoch;
     return report !== undefined && isValid && hasLog(id) ? [{ ...report, id, standing: standingOf(p, id) }] : [];
   });
+  const logs = reported.map((log) => ({ ...log, end: endBeforeDivergence(log, reported) }));
   const running = logs.filter(({ id }) => runs(id));
   const candidates = running.filter(({ id }) => eligible.includes(id));
   const best = longest(candidates, running);
@@ -76,7 +76,7 @@ export function compareLogs(
   // A failed or missing disk may return, which is worth waiting for only if all other logs are known to be damaged.
   const isAllDamaged = compared.every(({ standing }) => standing === "damaged");
   const hasNothing = (id: NodeId) =>
-    registeredBroker(image, id) === null ? !wasLastEligible(p, id) : !hasLog(id) && !isWithheld(p, id) && !isAllDamaged;
+    registeredBroker(image, id) === null || (!hasLog(id) && !isWithheld(p, id) && !isAllDamaged);
   // A hole at the end of a log is an ordinary result of a power loss, and proves nothing.
   const isLossProven = best !== undefined && isAllDamaged && !compared.some(({ isTorn }) => isTorn);
   // 0.6.0 stored no marks once the ISR and the ELR were empty, so any replica of such a partition may be eligible.
@@ -105,6 +105,18 @@ export function compareLogs(
   return { is: "elected", row: election };
 }
 
+/**
+ * An older copy of a disk can end in uncommitted records that a later leader has replaced, and so be the longest log.
+ * No checksum covers an epoch, so a later one counts only if it has committed records, or this log is known to be bad.
+ */
+function endBeforeDivergence(log: Log, all: readonly Log[]): number {
+  const starts = all.flatMap(({ epochs, end, highWatermark = 0, standing }) => {
+    const start = epochs?.find(({ epoch }) => epoch > log.lastEpoch)?.start ?? Infinity;
+    return start < (log.standing === "damaged" && standing !== "ineligible" ? end : highWatermark) ? start : [];
+  });
+  return log.lastEpoch < 0 ? log.end : Math.min(log.end, ...starts);
+}
+
 function isIntact({ standing }: Log): boolean {
   return standing === "checked" || standing === "crashed";
 }
@@ -114,9 +126,9 @@ function hasAgreeingPair(logs: readonly Log[]): boolean {
   return logs.some((a) => isIntact(a) && logs.some((b) => b !== a && (isIntact(b) || b.end < a.end)));
 }
 
-/** Whether no other replica can repair the log's last corrupt range, at which its replication would stop. */
-function isBlocked({ id, lastCorrupt }: Log, running: readonly Log[]): boolean {
-  return lastCorrupt !== undefined && running.every((other) => other.id === id || other.end < lastCorrupt.next);
+/** Whether no whole log can repair this one's last corrupt range, at which its replication may then stop. */
+function isBlocked({ lastCorrupt }: Log, running: readonly Log[]): boolean {
+  return lastCorrupt !== undefined && !running.some((log) => !log.lastCorrupt && log.end >= lastCorrupt.next);
 }
 
 /**

@@ -53,10 +53,11 @@ export class DirectoryChange {
     const hasBoth = (set: readonly Uuid[]) =>
       [before, ask.directories].every((ids) => ids.some((id) => set.includes(id)));
     this.isWiped = old !== null && ![before, ...(old.formerDirectories ?? [])].some(hasBoth);
-    const { incarnation, previousBrokerEpoch: epoch } = ask;
-    // Unregistering a broker also raises its epoch. Epoch 0 means no logs, whose disk may only be missing.
-    const isRestart = old !== null && old.unregistered !== true && old.incarnation !== incarnation;
-    this.isOlderCopy = isRestart && epoch > 0n && epoch < old.epoch;
+    // Unregistering a broker also raises its epoch.
+    const isRestart = old !== null && old.unregistered !== true && old.incarnation !== ask.incarnation;
+    // A directory that was absent from the previous registration has missed nothing.
+    const shutdowns = ask.cleanShutdowns?.filter(({ directory }) => before.includes(directory)) ?? [];
+    this.isOlderCopy = isRestart && shutdowns.some(({ epoch }) => epoch < old.epoch);
     const isRecorded = image.featureLevel >= MISSING_LOGS_LEVEL && before.length > 0;
     this.gone = isRecorded && gone.length > 0 ? digestOf(before) : null;
     const sets = isRecorded ? [before, ...(old?.formerDirectories ?? [])] : [];

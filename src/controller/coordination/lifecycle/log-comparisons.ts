@@ -51,14 +51,19 @@ export class LogComparisons {
     this.#timer = null;
   }
 
-  note(from: { readonly id: NodeId; readonly epoch: bigint }, ends: readonly LeaderlessEnd[]): void {
+  /** @param ends without a leader epoch if they come from the heartbeat of a broker on 0.6.0 */
+  note(
+    from: { readonly id: NodeId; readonly epoch: bigint },
+    ends: readonly (Omit<LeaderlessEnd, "leaderEpoch"> & { readonly leaderEpoch?: Epoch })[],
+  ): void {
+    const image = this.parts.log.newest;
     for (const { topicId, partition, ...log } of ends) {
-      const { leaderEpoch } = log;
+      const leaderEpoch = log.leaderEpoch ?? image?.topicById(topicId)?.partition(partition)?.leaderEpoch;
       // A broker reports again after each change of the partition, including one that adds a mark.
-      if (awaiting(this.parts.log.newest, { topicId, partition, leaderEpoch }) === null) continue;
+      if (leaderEpoch === undefined || awaiting(image, { topicId, partition, leaderEpoch }) === null) continue;
       const fresh = { topicId, partition, leaderEpoch, reports: new Map(), askedMs: -Infinity };
       const wait = this.#waits.getOrInsert(keyOf(topicId, partition, leaderEpoch), fresh);
-      wait.reports.set(from.id, { ...log, brokerEpoch: from.epoch });
+      wait.reports.set(from.id, { ...log, leaderEpoch, brokerEpoch: from.epoch });
       this.#due.add(wait);
     }
     this.#start();
