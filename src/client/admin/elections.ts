@@ -45,14 +45,18 @@ export interface Election {
 /** By `partitionKey`. */
 export type Elections = ReadonlyMap<string, Election>;
 
-/** Omits the partitions that have a leader by now, and all if the broker lacks DescribeTopicPartitions. */
+/**
+ * Omits the partitions that have a leader by now, and all if the broker lacks DescribeTopicPartitions.
+ * @param hasController false avoids waiting for a controller that is known not to answer
+ */
 export async function describeElections(
   client: KafkaClient,
   leaderless: readonly TopicPartition[],
+  hasController = true,
 ): Promise<Elections> {
   const found = new Map<string, Election>();
   let rest = client.speaks(DescribeTopicPartitionsRequest) ? leaderless.toSorted(byPartition) : [];
-  let asksElections = true;
+  let asksElections = hasController;
   for (let first = rest[0]; first !== undefined; first = rest[0]) {
     const { topics, nextCursor } = await client.ask(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, {
       topics: Array.from(new Set(rest.slice(0, PAGE).map(({ topic }) => topic)), (name) => ({ name })),

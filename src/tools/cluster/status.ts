@@ -114,7 +114,8 @@ async function readStatus(brokerClients: ClusterClient, options: StatusOptions) 
   ]);
   const { clients, cluster } = connections;
   const { layout, metadata } = await readLayout(client, null);
-  const elections = await describeElections(client, leaderlessIn(layout));
+  const hasQuorum = quorumResponse.kind !== "leaderless";
+  const elections = await describeElections(client, leaderlessIn(layout), hasQuorum);
   const alive = metadata.brokers;
   const down = cluster.brokers.filter(({ brokerId, isFenced }) => isFenced || !alive.includes(brokerId));
   const [states, rejected] = await Promise.all([brokerStates(clients), rejectedBrokers(client, down)]);
@@ -129,7 +130,6 @@ async function readStatus(brokerClients: ClusterClient, options: StatusOptions) 
     nullOnError(brokerClients.atBroker(id, (broker) => describeTier(broker, null))),
   );
   const tiered = tiers?.topics ?? [];
-  const hasQuorum = quorumResponse.kind !== "leaderless";
   const assessment = assess(layout, { connections, alive, disks: found, hasQuorum, replication, elections });
   const { brokers, partitions, unhealthy } = assessment;
   const settings = await settingFindings(clients, assessment);

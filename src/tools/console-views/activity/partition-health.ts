@@ -50,7 +50,7 @@ export async function scanHealth(visit: ViewPoll, topic: string | null, also: Ac
   if (told === null) visit.note("the metadata quorum does not respond");
   const quorum = told ?? { kind: "undescribed", why: "it does not respond" };
   const { topics: layout, leaderless } = await layoutOf(visit, topic);
-  const elections = await electionsOf(visit, topic, leaderless);
+  const elections = await electionsOf(visit, topic, leaderless, told !== null && told.kind !== "leaderless");
   const disks = await disksOfCluster(visit, responses);
   const connections = await visit.connections;
   const alive = cluster.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId);
@@ -92,16 +92,21 @@ async function layoutOf(visit: ViewPoll, topic: string | null): Promise<KnownLay
 const NO_ELECTIONS: Elections = new Map();
 
 /** Has its own cache, because the controller's reason can change while the metadata does not. */
-async function electionsOf(visit: ViewPoll, topic: string | null, leaderless: KnownLayout["leaderless"]) {
+async function electionsOf(
+  visit: ViewPoll,
+  topic: string | null,
+  leaderless: KnownLayout["leaderless"],
+  hasController: boolean,
+) {
   if (leaderless.length === 0) return NO_ELECTIONS;
   const costMs = leaderless.length * PARTITION_COSTS.listed;
   if (topic !== null) {
     visit.spend(costMs);
-    return describeElections(visit.client, leaderless);
+    return describeElections(visit.client, leaderless, hasController);
   }
-  const key = JSON.stringify([visit.cluster.brokers, leaderless.length]);
+  const key = JSON.stringify([visit.cluster.brokers, leaderless.length, hasController]);
   return visit.cached(visit.memory.elections, "the reasons for offline partitions are", key, async () => {
-    const value = await describeElections(visit.client, leaderless);
+    const value = await describeElections(visit.client, leaderless, hasController);
     // Reports arrive within milliseconds, so that wait must not be cached.
     return { value, costMs, isPartial: value.values().some(({ wait }) => wait?.why === "reports") };
   });
