@@ -34,6 +34,9 @@ test("partitions without new records are not examined, though every response has
     [...cluster.broker(broker).manager.held].every(({ highWatermark }) => highWatermark >= 2);
   for (let i = 0; i < 100; i++) await produce(i % 50);
   for (let i = 0; i < 1_000 && ![2, 3].every(isReplicated); i++) await produce(0);
+  // Each follower lists the partitions whose high watermark it has just received, in one more fetch.
+  await produce(0);
+  await sent.at(-1);
   looked.mockClear();
   for (let i = 0; i < 100; i++) await produce(0);
   expect(new Set(looked.mock.calls.flatMap(([items]) => items.map(({ ref }) => ref.partition)))).toEqual(new Set([0]));
