@@ -55,7 +55,7 @@ export const giveUpPartition = handler("GiveUpPartition", async (services, reque
   const replicas = p.replicas.map((broker) => ({
     broker,
     state: copyStateOf(image, p, broker),
-    isComplete: p.isr.includes(broker) || p.elr.includes(broker),
+    isComplete: [...p.isr, ...p.elr, ...p.lastKnownElr].includes(broker),
   }));
   const tier = image.tiers.topics.get(p.topicId);
   const row = tier === undefined ? EMPTY_ROW : rowOf(tier, p.index);
