@@ -224,6 +224,8 @@ const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
   role: oneOf("controller", "broker", "both"),
   share,
   slowness: within(1, MANY),
+  /** Also restores a copy of a disk that is older than a topic's `delete.retention.ms`. */
+  stale: flag,
   state: oneOf("stalled", "black-hole"),
   syncMs: ms(0),
   taken: oneOf("running", "stopped"),

@@ -89,7 +89,8 @@ for (const damage of ["a bit of its topic id is flipped", "its files are gone"] 
       await on.until("it is eligible still", () => on.elr().includes(2));
       if (damage === "its files are gone") on.loseFiles([2], /\/t-0\//);
       else on.flipBit(2, /\/t-0\/partition\.metadata$/);
-      on.kill(1);
+      on.stage.cluster.node(1).stop(); // after a crash, it would wait until the operator has restored the topic id
+      await on.until("the leader has stopped", () => !on.stage.cluster.node(1).isUp);
       on.start(2);
       await on.until("it is let in again", () => on.isServing(2));
       await on.pass(1_000);
