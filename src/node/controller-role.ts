@@ -6,11 +6,13 @@ import type { MetadataStateMachine } from "../controller/quorum/metadata-state-m
 import { ControllerService } from "../controller/quorum/controller-service.js";
 import { meterController } from "./metrics/controller-metrics.js";
 import { startQuorum } from "../controller/raft/quorum-implementation.js";
+import { configuredDefaults } from "../controller/metadata/default-replication-factor.js";
 import type { MetadataImage } from "../controller/metadata/image-interfaces.js";
 import { FEATURE_LEVEL } from "../controller/metadata/records.js";
 import type { Quorum, QuorumInspection, StateMachine } from "../controller/raft/quorum-interfaces.js";
 import type { World } from "../platform/world/world.js";
 import type { NodeConfig } from "./config.js";
+import { stopIfControllerMinIsrIsIgnored } from "./min-isr-check.js";
 
 export interface ControllerRole {
   readonly quorum: Quorum;
@@ -56,7 +58,13 @@ export async function startController(
   service.attach(quorum);
   serveEvents(world, config.nodeId, () => quorum.status());
   const member = new ControllerShutdown(world, config.nodeId, quorum, service.stops);
+  const { minIsr } = configuredDefaults(config.settings.defaults);
+  const cancelCheck =
+    minIsr === undefined || config.roles.broker
+      ? null
+      : stopIfControllerMinIsrIsIgnored(world, quorum, () => service.machine.image, minIsr);
   const close = (): Promise<void> => {
+    cancelCheck?.();
     member.close();
     return quorum.close();
   };

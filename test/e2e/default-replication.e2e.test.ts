@@ -1,6 +1,7 @@
 /** Real nodes without replication settings: how many replicas topics get, and how many must be in sync. */
 import { Kafka, logLevel } from "kafkajs";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { freePorts } from "../../src/platform/host/network/free-ports.js";
 import { COORDINATORS, ProcessCluster } from "./cluster.js";
 
 const MIN_ISR = "min.insync.replicas";
@@ -60,6 +61,29 @@ test("a single node serves topics, groups and transactions", { timeout: 120_000 
   const { useAll } = await start(1, SETTINGS);
   expect(await useAll()).toEqual(Array(3).fill({ replicas: 1, minIsr: 1, isDefault: true }));
 });
+
+test(
+  "a dedicated controller does not start with a value that the cluster would ignore",
+  { timeout: 120_000 },
+  async () => {
+    const [clients = 0, quorum = 0] = await freePorts(2);
+    const settings: Record<string, string> = { "controller.quorum.voters": `1@127.0.0.1:${quorum}` };
+    const cluster = await ProcessCluster.start(0, settings, "raft", (id) => {
+      const listeners = id === 1 ? `CONTROLLER://127.0.0.1:${quorum}` : `PLAINTEXT://127.0.0.1:${clients}`;
+      return { "process.roles": id === 1 ? "controller" : "broker", listeners, "advertised.listeners": listeners };
+    });
+    onTestFinished(() => cluster.close());
+    for (const id of [1, 2]) cluster.launch(id);
+    await expect.poll(() => cluster.nodes.get(2)?.ready, POLL).toBe(true);
+    const alter = ["brokers", "alter", "--config", `${MIN_ISR}=1`, "--bootstrap", `127.0.0.1:${clients}`];
+    expect(await cluster.command(...alter)).toMatchObject({ code: 0 });
+    await cluster.stop(1);
+    settings[MIN_ISR] = "2";
+    cluster.launch(1);
+    await expect.poll(() => cluster.nodes.get(1)?.process, POLL).toBeFalsy();
+    expect(cluster.tail()).toContain(`kontiki brokers alter --config ${MIN_ISR}=2`);
+  },
+);
 
 describe.each(COORDINATORS)("three nodes in %s mode", { timeout: 240_000 }, (mode) => {
   test("topics that are created while a broker is down have three replicas, and are writable", async () => {

@@ -62,7 +62,7 @@ export function hasReducedMinIsr(image: Image & Pick<MetadataImage, "topic">, na
 }
 
 /**
- * Returns the reason why a broker with this value in its file must not start, or null. A dynamic value overrides the
+ * Returns the reason why a node with this value in its file must not start, or null. A dynamic value overrides the
  * file, as in Kafka. But if it is lower, then it must have been set in spite of the file, and not before the file
  * asked for more.
  */

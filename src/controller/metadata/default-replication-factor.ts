@@ -42,6 +42,8 @@ export function expectedBrokers(brokers: readonly Broker[], defaults: Pick<Broke
   const configured = (key: keyof ConfiguredDefaults) => own[key] ?? highestConfigured(brokers, key);
   const stated = configured("brokersExpected");
   if (stated !== null) return stated;
+  // A broker on 0.6.0 does not report its file, and belongs to a cluster that is not new.
+  if (brokers.some((one) => one.unregistered !== true && one.features?.configured === undefined)) return brokers.length;
   // A Kafka cluster with fewer than three brokers must set this, or it has no consumer groups.
   const offsetsFactor = configured("offsetsFactor");
   const implied = Math.max(offsetsFactor ?? 1, configured("replicationFactor") ?? 1);

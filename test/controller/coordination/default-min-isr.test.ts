@@ -98,6 +98,14 @@ test("in a rolling change of the files, a higher value applies from the first re
   expect(roll()).toEqual([1, 1, 1, 2]);
 });
 
+test("one broker's file does not lower the default of the others", () => {
+  const cluster = new Cluster();
+  for (const id of [1, 2, 3]) cluster.restart(id, 1);
+  expect(cluster.effective).toEqual([1, 1, 2, 2]);
+  cluster.restart(4, 1);
+  expect(cluster.effective).toEqual([1, 1, 1, 1]);
+});
+
 test("a dynamic value overrides the files across restarts, until a file asks for more than it did", () => {
   const cluster = new Cluster(2);
   cluster.alter("1");

@@ -22,7 +22,11 @@ type Context = Pick<DecideContext, "defaults">;
  * higher value thus applies from the first restart, and a lower value from the last.
  */
 function highestInFiles(image: ClusterImage, { defaults }: Context): number {
-  return Math.max(configuredDefaults(defaults).minIsr ?? 0, highestConfigured(image.brokers(), "minIsr") ?? 0);
+  const inBrokers = highestConfigured(image.brokers(), "minIsr");
+  const highest = Math.max(configuredDefaults(defaults).minIsr ?? 0, inBrokers ?? 0);
+  // One broker's file must not lower the default on which the others rely.
+  const reliesOnDefault = image.brokers().some((one) => one.unregistered !== true && !one.features.configured?.minIsr);
+  return highest < DEFAULT_MIN_ISR && inBrokers !== null && reliesOnDefault ? 0 : highest;
 }
 
 /** The cluster-wide value in the absence of a dynamic one, and its origin as it is stored. */
