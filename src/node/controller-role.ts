@@ -58,7 +58,7 @@ export async function startController(
   service.attach(quorum);
   serveEvents(world, config.nodeId, () => quorum.status());
   const member = new ControllerShutdown(world, config.nodeId, quorum, service.stops);
-  const { minIsr } = configuredDefaults(config.settings.defaults);
+  const { minIsr } = configuredDefaults({ given: (name) => config.settings.explicit(name) });
   const cancelCheck =
     minIsr === undefined || config.roles.broker
       ? null
