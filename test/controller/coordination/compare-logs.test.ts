@@ -111,6 +111,15 @@ describe("once all eligible replicas have reported", () => {
     expect([cluster.p.elr, cluster.image.uncleanElections]).toEqual([[2, 3].filter((id) => `${id}` !== leader), 0]);
   });
 
+  test("a log that two others have replaced does not lead, even if they have forgotten their high watermarks", () => {
+    const cluster = afterPowerCut();
+    for (const id of [1, 2]) cluster.crash(id);
+    cluster.fence(3);
+    expect(cluster.compare({ 1: [1, 99], 2: [2, 9, later(7, 5)] })).toBe("discarded: 3");
+    cluster.crash(3);
+    expect(cluster.compare({ 1: [1, 99], 2: [2, 9, later(7, 5)], 3: [2, 8, later(7, 5)] })).toBe("2");
+  });
+
   test("an ineligible replica is awaited only while it runs", () => {
     const cluster = afterOutage("all");
     cluster.crash(3, "all");

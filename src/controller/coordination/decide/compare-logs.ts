@@ -107,14 +107,22 @@ export function compareLogs(
 
 /**
  * An older copy of a disk can end in uncommitted records that a later leader has replaced, and so be the longest log.
- * No checksum covers an epoch, so a later one counts only if it has committed records, or this log is known to be bad.
+ * No checksum covers an epoch, so a later one counts only if it has committed records, if two eligible logs have it, or
+ * if this log is known to be bad. The high watermark alone does not suffice, because a crash can set it back.
  */
 function endBeforeDivergence(log: Log, all: readonly Log[]): number {
-  const starts = all.flatMap(({ epochs, end, highWatermark = 0, standing }) => {
-    const start = epochs?.find(({ epoch }) => epoch > log.lastEpoch)?.start ?? Infinity;
-    return start < (log.standing === "damaged" && standing !== "ineligible" ? end : highWatermark) ? start : [];
-  });
+  const startIn = (other: Log) => laterEpochStart(other, log);
+  const witnesses = all.filter((other) => other.standing !== "ineligible" && startIn(other) < other.end);
+  const isProven = log.standing === "damaged" || witnesses.length > 1;
+  const starts = all
+    .filter((other) => startIn(other) < (other.highWatermark ?? 0) || (isProven && witnesses.includes(other)))
+    .map(startIn);
   return log.lastEpoch < 0 ? log.end : Math.min(log.end, ...starts);
+}
+
+/** Where `log` continues in a later epoch than the last one of `other`, or Infinity. */
+function laterEpochStart({ epochs }: Log, other: Log): number {
+  return epochs?.find(({ epoch }) => epoch > other.lastEpoch)?.start ?? Infinity;
 }
 
 function isIntact({ standing }: Log): boolean {
@@ -122,7 +130,9 @@ function isIntact({ standing }: Log): boolean {
 }
 
 /** Whether two logs confirm each other. Only faults on both disks could have removed a committed record from both. */
-function hasAgreeingPair(logs: readonly Log[]): boolean {
+function hasAgreeingPair(all: readonly Log[]): boolean {
+  // A log that another may have replaced could be an older copy, which only a third log can tell.
+  const logs = all.filter((a) => a.lastEpoch < 0 || all.every((b) => laterEpochStart(b, a) >= Math.min(a.end, b.end)));
   return logs.some((a) => isIntact(a) && logs.some((b) => b !== a && (isIntact(b) || b.end < a.end)));
 }
 

@@ -21,6 +21,7 @@ import { EventListeners } from "./event-listeners.js";
 import type { InjectedFaults } from "./injected-faults.js";
 import type { LogProbe } from "./log-probe.js";
 import type { MetadataProbe, RowChanged } from "./metadata-probe.js";
+import type { LogReplica } from "./replica-segments-probe.js";
 import type { RaftProbe } from "./raft-probe.js";
 
 interface Sources {
@@ -112,7 +113,7 @@ export class EligibleReplicas {
     const eligible = this.of(p);
     const logs = eligible.flatMap((id) => {
       const log = facts !== undefined && runs(id) && this.#hasLog(p, id) ? this.probes.logs.replicaOf(id, facts) : null;
-      return log === null ? [] : { id, end: log.end, state: this.#stateOf(p, log.facts.topic, id) };
+      return log === null ? [] : { id, log, end: log.end, state: this.#stateOf(p, log.facts.topic, id) };
     });
     const checked = logs.find(({ state }) => state === "checked");
     if (checked !== undefined) return `broker ${checked.id} is eligible and has not crashed`;
@@ -125,7 +126,11 @@ export class EligibleReplicas {
       return `all eligible replicas run: ${eligible.join(", ")}`;
     for (const a of intact)
       for (const b of logs)
-        if (b !== a && (b.state === "crashed" || (b.end < a.end && !this.#isHit(p, b.id))))
+        if (
+          b !== a &&
+          !hasDiverged(a.log, b.log) &&
+          (b.state === "crashed" || (b.end < a.end && !this.#isHit(p, b.id)))
+        )
           return `the logs of the eligible brokers ${a.id} and ${b.id} confirm each other`;
     return null;
   }
@@ -211,6 +216,12 @@ export class EligibleReplicas {
   #historyOf(p: PartitionImage): History {
     return getOrInsert(this.#histories, keyOf(p), () => ({ removed: [], partitionEpoch: 0, reported: new Map() }));
   }
+}
+
+/** Whether the logs have different batches at the end of the shorter one. Either could then be an old copy. */
+function hasDiverged(a: LogReplica, b: LogReplica): boolean {
+  const [last, longer] = a.end < b.end ? [a.lastWritten, b] : [b.lastWritten, a];
+  return last !== null && last.base >= longer.start && !longer.holds(last);
 }
 
 function keyOf({ topicId, index }: PartitionImage): string {
