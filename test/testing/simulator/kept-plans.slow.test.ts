@@ -86,8 +86,8 @@ test("a disk lost while the other nodes lack power is replaced, unless it has th
   expect(lines.join("\n")).toMatch(/the operator is refused: .* may have the last complete copy of kept-/);
 });
 
-test("a partition whose last in-sync replica is wiped during an outage resumes once the loss is accepted", async () => {
+test("a partition whose leader is wiped during an outage resumes without an operator", async () => {
   const { violations, lines } = await runPlan(kept("last-in-sync-replica-wiped"), PARTS, { text: true });
   expect(violations).toEqual([]);
-  expect(lines.join("\n")).toContain("the operator accepts the loss");
+  expect(lines.join("\n")).not.toContain("the operator accepts the loss");
 });

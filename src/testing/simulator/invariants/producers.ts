@@ -108,10 +108,10 @@ export const producerState: Invariant = {
       if (next !== offset) return;
       const mayLack = (last: BatchFact) =>
         expiry.mayHaveExpired(replica.node, last) || expiry.mayHaveInheritedExpiry(replica, last);
-      // A snapshot that is rebuilt from the current state may have the epoch of a later marker. The coordinator has
-      // decided on that epoch, so it fences nothing wrongly.
+      // A snapshot that is rebuilt from the current state, because it or the batches before it were damaged, may have
+      // the epoch of a later marker. The coordinator has decided on that epoch, so it fences nothing wrongly.
       const hasLaterEpoch = (id: number, epoch: number) =>
-        logs.damaged.lostSnapshots.has(facts.name) &&
+        (logs.damaged.lostSnapshots.has(facts.name) || logs.damaged.wasDestroyed(replica.node, facts, 0, offset)) &&
         epoch > (made.get(id)?.epoch ?? -1) &&
         [...replica.from(offset, Infinity)].some(
           (one) => one.control && one.producerId === id && one.producerEpoch === epoch,
