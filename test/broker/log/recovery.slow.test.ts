@@ -610,7 +610,7 @@ async function compareRebuilt(disk: MemoryDisk, model: Model): Promise<void> {
     if (name.startsWith("leader-epoch") && model.start > 0) continue;
     if (name.startsWith("leader-epoch")) {
       // An epoch without batches exists only in the checkpoint file, and cannot be rebuilt.
-      const rebuilt = bare.file(`data/t-0/${name}`).toString().split("\n").slice(2);
+      const rebuilt = bare.file(`data/t-0/${name}`).toString().split("\n").slice(2, -2); // without the checksum
       for (const line of rebuilt) expect(content.toString().split("\n")).toContain(line);
     } else {
       expect(content.toString("hex"), name).toBe(bare.file(`data/t-0/${name}`).toString("hex"));

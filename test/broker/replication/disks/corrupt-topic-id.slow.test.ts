@@ -139,6 +139,20 @@ async function expectNoLeader(): Promise<void> {
   expect(leader()).toBeNull();
 }
 
+/** If the last eligible replica has lost its directory, only the operator can decide that the others suffice. */
+async function giveUpMissingLog(): Promise<void> {
+  await stage.sim.sleep(5_000);
+  const [last = 0] = stage.partitions()[0]?.lastKnownElr ?? [];
+  if (leader() !== null) return;
+  expect(stage.withCondition(last, "offline")).toEqual([0]);
+  await acceptLoss();
+}
+
+async function expectWithheld(id: number): Promise<void> {
+  await expectNoLeader();
+  expect(stage.partitions().map((p) => isWithheld(p, nodeId(id)))).toEqual([true]);
+}
+
 async function restoreStray(id: number): Promise<void> {
   const [stray] = await strays(id);
   storeAt(id, stray?.name ?? "t-0");
@@ -159,6 +173,7 @@ test.each([1, 2, 3])("no empty log leads while the only copy has no topic id (no
   await startAll([1, 2, 3]);
   await expectNoLeader();
   await restoreStray(id);
+  await giveUpMissingLog();
   await stage.inSync();
   await stage.expectAllRecords();
 });
@@ -172,6 +187,7 @@ test("the simulator's operator restores the topic id of the only copy", async ()
   await startAll([1, 2, 3]);
   await expectNoLeader();
   new RepairOperator(stage.cluster, { isCorrupt: () => false } as never).inspect();
+  await giveUpMissingLog();
   await stage.inSync();
   await stage.expectAllRecords();
 });
@@ -211,6 +227,7 @@ test.each([
   stage.sim.network.heal();
   await expectNoLeader();
   await (remedy === "restore" ? restoreStray(second) : acceptLoss());
+  await giveUpMissingLog();
   await stage.inSync();
   if (remedy === "restore") await stage.expectAllRecords();
 });
@@ -245,9 +262,10 @@ async function fetchPastStray(): Promise<readonly [number, number]> {
   return [first, second];
 }
 
-test("a stray keeps no partition offline once the new log has passed it, even outside the ISR", async () => {
+test("a stray no longer counts once the new log has passed it, even outside the ISR", async () => {
   await fetchPastStray();
   await startAll([1, 2, 3]);
+  await giveUpMissingLog();
   await stage.inSync();
   await stage.expectAllRecords();
   expect(stage.lines.filter((line) => line.includes("has no valid topic id, but"))).toEqual([]);
@@ -269,7 +287,7 @@ test.each([
   });
   disk.replaceFile(SEGMENT.replace("t-0", stray ?? ""), damage(Buffer.concat([log, later])));
   await startAll([1, 2, 3]);
-  await expectNoLeader();
+  await expectWithheld(second);
 });
 
 test("a stray counts while the new log is corrupt below the stray's end", async () => {
@@ -278,7 +296,7 @@ test("a stray counts while the new log is corrupt below the stray's end", async 
   disk.replaceFile(SEGMENT, Buffer.from(disk.cached(SEGMENT) ?? []).fill(0, 0, 100));
   files(second).removeTree("/a/t-0/leader-epoch-checkpoint"); // so that recovery reads the batches
   await startAll([1, 2, 3]);
-  await expectNoLeader();
+  await expectWithheld(second);
 });
 
 async function crashInTurn(ids: readonly number[]): Promise<void> {
@@ -314,11 +332,10 @@ test("a crashed replica that has discarded data waits for a copy without a topic
   await stage.expectAllRecords();
 });
 
-test("that wait ends after five minutes, as for a replica that is down", async () => {
-  const [first] = await crashBesideCopy();
-  await stage.sim.sleep(300_000);
-  expect(leader()).toBe(first);
-  await stage.inSync();
+test("that wait has no timeout", async () => {
+  await crashBesideCopy();
+  await stage.sim.sleep(310_000);
+  expect(leader()).toBeNull();
 });
 
 test("that wait ends once the simulator's operator has removed the copy", async () => {
@@ -376,29 +393,7 @@ test.each([1, 2])("a crashed replica is compared with a log that has passed its 
   proposals.mockRestore();
   for (const name of ["recovery-point", "replication"]) files(first).removeTree(`/a/${name}-offset-checkpoint`);
   tearLastBatch(first);
-  await startAll([first]);
-  expect(leader()).toBeNull();
-  stage.cluster.node(second).start();
+  await startAll(minIsr === 1 ? [second, first] : [first, second]); // an ineligible replica counts only if it runs
   await stage.inSync();
   await stage.expectAllRecords();
-});
-
-test("a controller of 0.5.0 clears the mark of a replica that is no longer withheld", async () => {
-  const { prototype } = BrokerSessionClient;
-  const report = Reflect.get(prototype, "reportConditions");
-  const [, second] = await crashBesideCopy();
-  const isMarked = () => stage.partitions().some((p) => isWithheld(p, nodeId(second)));
-  await stage.until("the replica is withheld", isMarked);
-  // That controller takes the mark for a directory id, so "online" changes nothing.
-  const spy = vi.spyOn(prototype, "reportConditions").mockImplementation(function (this: BrokerSessionClient, reports) {
-    const changes = reports.filter(({ condition }) => condition !== "online" || !isMarked());
-    return report.call(
-      this,
-      changes.map(({ isReleased: _, ...known }) => known),
-    );
-  });
-  onTestFinished(() => spy.mockRestore());
-  await stage.sim.sleep(300_000);
-  await stage.inSync();
-  expect(isMarked()).toBe(false);
 });
