@@ -71,8 +71,8 @@ export const leaderElected: Invariant = {
 };
 
 /**
- * Unlike `noTruncationBelowHw`, this rule needs no knowledge of what any leader has committed, and also holds for a node
- * with an old copy of its disk. A truncation removes the end of a log, so it suffices to remember one batch.
+ * Unlike `noTruncationBelowHw`, this rule needs no knowledge of what any leader has committed, and also holds for a
+ * node with an old copy of its disk. A truncation removes the end of a log, so it suffices to remember one batch.
  */
 export const ownHighWatermarkKept: Invariant = {
   name: "own-high-watermark-kept",

@@ -163,7 +163,7 @@ export const laggardsLeave: Invariant = {
   },
 };
 
-/** A replica leaves the ISR and the ELR with a new disk, an old copy, or lost records that an injected fault explains. */
+/** A replica leaves the ISR and the ELR with a new disk, an old copy, or a loss that an injected fault explains. */
 export const minIsr: Invariant = {
   name: "min-isr",
   source: "KIP-966",

@@ -98,7 +98,7 @@ export class EligibleReplicas {
     });
   }
 
-  /** The replicas that had every committed record before a fault of their own, or that the controller takes for such. */
+  /** The replicas that had every committed record before their own fault, or that the controller takes for such. */
   of(p: PartitionImage): readonly NodeId[] {
     const marked = [...p.lastKnownElr, ...(p.unchecked?.replicas ?? [])];
     return p.replicas.filter((id) => this.#isListed(p, id) || marked.includes(id));

@@ -89,16 +89,14 @@ async function layoutOf(visit: ViewPoll, topic: string | null): Promise<KnownLay
   return value;
 }
 
-const NO_ELECTIONS: Elections = new Map();
-
 /** Has its own cache, because the controller's reason can change while the metadata does not. */
 async function electionsOf(
   visit: ViewPoll,
   topic: string | null,
   leaderless: KnownLayout["leaderless"],
   hasController: boolean,
-) {
-  if (leaderless.length === 0) return NO_ELECTIONS;
+): Promise<Elections> {
+  if (leaderless.length === 0) return new Map();
   const costMs = leaderless.length * PARTITION_COSTS.listed;
   if (topic !== null) {
     visit.spend(costMs);
