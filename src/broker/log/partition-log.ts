@@ -152,6 +152,10 @@ export class PartitionLog implements CheckpointedLog {
     return epochOf(this.#state.epochs.last);
   }
 
+  get leaderEpochs(): readonly { readonly epoch: number; readonly start: number }[] {
+    return this.#state.epochs.entries;
+  }
+
   /** The end offset and last epoch of the log up to its first corrupt range. A follower fetches from this offset. */
   get intact(): { readonly end: Offset; readonly lastEpoch: Epoch } {
     const { end, lastEpoch } = this.#state.intact;

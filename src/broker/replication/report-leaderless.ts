@@ -23,7 +23,7 @@ export function reportLeaderless({ coordination }: Parts, replica: Replica): voi
     lastCorrupt,
     isTorn: tornFrom !== null && lastCorrupt === undefined,
     highWatermark: replica.highWatermark,
-    epochs: log.parts.state.epochs.entries.slice(-EPOCHS_MAX),
+    epochs: log.leaderEpochs.slice(-EPOCHS_MAX),
     start: replica.tier === null ? log.start : undefined,
   });
 }
