@@ -14,7 +14,7 @@ export const tierReadable: Invariant = {
   source: "KIP-405",
   says: "Every retained offset is on the replicas' disks or in the bucket. The bucket has exactly the committed batches and their leader epochs, and no key is overwritten with other content.",
   only: "raft",
-  watch(run, { tiers, brokers, metadata, injected }, violate) {
+  watch(run, { tiers, brokers, metadata, injected, logs }, violate) {
     // A corrupt epoch checkpoint cannot be rebuilt from the local log.
     const hasFlips = run.plan.faults.some(({ kind }) => kind === "bit-flip") || hasFileDamage(run.plan);
     tiers.onUnreadable.on((problem) => violate(`a row is committed, but ${problem}`));
@@ -32,6 +32,8 @@ export const tierReadable: Invariant = {
       if (last === undefined || epoch !== current || last.lastOffset < localStart) return;
       if (last.lastOffset < injected.deletedUnsavedBelow(node, { topicId: facts.topicId, index: facts.partition }))
         return;
+      // Without their checkpoint, segments that were deleted after their upload count as missing until the repair.
+      if (last.lastOffset < logs.damaged.lostStart(node, facts.topicId, facts.partition)) return;
       if (explainsLack(replica.damage, { base: last.baseOffset, last: last.lastOffset })) return;
       if (replica.batchAt(last.baseOffset)?.crc !== last.crc)
         violate(`node ${node} leads ${facts.name} up to ${end}, but lacks the bucket's batch at ${last.baseOffset}`);
