@@ -365,6 +365,12 @@ describe("the only eligible replica", () => {
   });
 });
 
+test("a wait names its brokers in the order of their ids, so that equal causes look equal", () => {
+  const cluster = new Cluster(3, 1, ids(3, 1, 2));
+  for (const id of [1, 2, 3]) cluster.fence(id);
+  expect(cluster.compare({})).toBe("down: 1 2 3");
+});
+
 test("an unclean election needs no comparison, but prefers an eligible replica", () => {
   const [asked, enabled] = [afterOutage(), afterOutage()];
   asked.admin({ kind: "elect-leaders", type: "unclean", partitions: [{ topic: "t", partition: 0 }] });

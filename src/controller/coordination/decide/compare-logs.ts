@@ -58,7 +58,9 @@ export function compareLogs(
   const eligible = eligibleReplicas(p).length > 0 ? eligibleReplicas(p) : p.replicas;
   const waiting = (why: ElectionWait["why"], awaited: readonly NodeId[]) => {
     const unchecked = eligible.filter((id) => runs(id) && isUnchecked(p, id));
-    return { is: "waiting", wait: { why, awaited, unchecked } } as const;
+    // Sorted, so that partitions with the same cause can be reported together.
+    const sorted = (ids: readonly NodeId[]) => ids.toSorted((a, b) => a - b);
+    return { is: "waiting", wait: { why, awaited: sorted(awaited), unchecked: sorted(unchecked) } } as const;
   };
   const reported = p.replicas.flatMap((id) => {
     const report = reports.get(id);
