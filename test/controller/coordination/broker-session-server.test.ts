@@ -146,8 +146,18 @@ test("repeating a registration with the same epoch writes no record, even if it 
   const { committed, register } = controllerOf(model);
   const epoch = 77n;
   const broker = { ...model.registering(1, { lost: [{ topicId: model.context.uuid(), partition: 0 }] }), epoch };
-  expect(await register(broker, epoch)).toEqual({ kind: "registered", conditions: true, fenced: true });
-  expect(await register(broker, epoch)).toEqual({ kind: "registered", conditions: true, fenced: true });
+  expect(await register(broker, epoch)).toEqual({
+    kind: "registered",
+    conditions: true,
+    comparesAll: true,
+    fenced: true,
+  });
+  expect(await register(broker, epoch)).toEqual({
+    kind: "registered",
+    conditions: true,
+    comparesAll: true,
+    fenced: true,
+  });
   expect(committed.map(({ kind }) => kind)).toEqual(["broker-registered"]);
 });
 
@@ -160,6 +170,11 @@ test("after an interrupted registration, a broker that is still in the ISR of a 
   const epoch = model.image.broker(nodeId(1))?.epoch ?? 0n;
   const broker = { ...model.registering(1, { lost: [{ topicId, partition: 0 }] }), epoch };
   const { register } = controllerOf(model);
-  expect(await register(broker, epoch)).toEqual({ kind: "registered", conditions: true, fenced: true });
+  expect(await register(broker, epoch)).toEqual({
+    kind: "registered",
+    conditions: true,
+    comparesAll: true,
+    fenced: true,
+  });
   expect(model.image.topicById(topicId)?.existing(0)).toMatchObject({ isr: [2], leader: 2 });
 });

@@ -95,7 +95,7 @@ test("in a rolling change of the files, a higher value applies from the first re
     });
   expect(roll(3)).toEqual([3, 3, 3, 3]);
   expect(roll(1)).toEqual([3, 3, 3, 1]);
-  expect(roll()).toEqual([1, 1, 1, 2]);
+  expect(roll()).toEqual([2, 2, 2, 2]);
 });
 
 test("one broker's file does not lower the default of the others", () => {
@@ -130,7 +130,7 @@ test("a value that version 0.6.0 stored stays, and conflicts only with a higher 
 
 test("the value from the files stays while brokers are rolled back to version 0.6.0, which does not report it", () => {
   const cluster = new Cluster(3);
-  cluster.up(...FACTORS);
+  for (const id of FACTORS) cluster.register(id, { configured: null });
   cluster.update();
   expect(cluster.effective).toEqual([1, 2, 3, 3]);
 });

@@ -160,3 +160,10 @@ test("accepting a partition's data loss replaces a lost replica outside the rack
     expect(model.image.topic("t")?.partition(partition)?.replicas).toEqual([10, 21]);
   }
 });
+
+test("a broker on 0.6.0, whose file is unknown, does not make topics wait for further brokers", () => {
+  const model = new Model(DEDICATED);
+  model.register(1, { configured: null });
+  model.unfence(1);
+  expect(replicas(model, "t")).toBe(1);
+});

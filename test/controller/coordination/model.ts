@@ -82,7 +82,8 @@ export class Model {
       /** The newest feature level that the broker's build supports. */
       readonly reads?: number;
       readonly previousBrokerEpoch?: bigint;
-      readonly configured?: ConfiguredDefaults;
+      /** Null for a broker on 0.6.0, which does not report its file. */
+      readonly configured?: ConfiguredDefaults | null;
     } = {},
   ): Registering {
     return {
@@ -100,7 +101,7 @@ export class Model {
         min: 1,
         max: options.reads ?? FEATURE_LEVEL,
         acceptsIsr: true,
-        ...(options.configured && { configured: options.configured }),
+        ...(options.configured !== null && { configured: options.configured ?? {} }),
       },
       lost: options.lost ?? [],
       ...(options.patienceMs === undefined ? {} : { patienceMs: options.patienceMs }),
