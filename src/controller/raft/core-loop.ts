@@ -114,6 +114,12 @@ export class CoreLoop {
     return mayRenew(this.raft, this.#leaseClock.nowMs(oldestRoundMs));
   }
 
+  /** Suspends this member's vote, also across restarts, until it has the leader's committed entries. */
+  async onOlderCopy(): Promise<void> {
+    await this.#store.needsRepair("the directory is an older copy");
+    this.event({ kind: "older-copy" });
+  }
+
   /** Processes the event, after those that are queued. */
   event(event: Event): void {
     if (this.#closed) return;

@@ -105,7 +105,7 @@ function notesOf(
   const { voters, learners } = raft.log.members;
   if (raft.repair !== null)
     notes.push(
-      "this node's metadata log is corrupt: the node does not vote until it has fetched the entries that may be missing",
+      "this node's metadata log is corrupt or an older copy: the node does not vote until it has fetched the entries that may be missing",
     );
   if (raft.stalled) notes.push("the disk of this node has stalled");
   for (const learner of learners) {
@@ -175,7 +175,7 @@ export function missingLeaderReason({ raft, identity, config, bootstrapConflict,
     if (missing.some((node) => node.id === id)) return [];
     const running = id === identity.nodeId ? identity : heard.get(id);
     if (running !== undefined && running.directoryId !== directoryId) return `node ${id} has a new disk`;
-    return running === identity && raft.repair !== null ? `node ${id} has a corrupt metadata log` : [];
+    return running === identity && raft.repair !== null ? `node ${id} has a corrupt or outdated metadata log` : [];
   });
   const able = present - excluded.length;
   if (able >= needed)

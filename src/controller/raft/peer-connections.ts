@@ -340,6 +340,7 @@ export class PeerConnections {
 
   /** Messages on the old stream may be lost, so a change of streams counts as a disconnect and a reconnect. */
   #route(member: MemberKey): void {
+    this.#tellIfOlderCopy(member);
     const before = this.#paths.get(member) ?? null;
     const now = this.#pathTo(member);
     if (now === before) return;
@@ -354,6 +355,18 @@ export class PeerConnections {
     for (const link of this.#links.values()) if (link.peer === member && link.stream !== null) return link.stream;
     const theirs = [...this.#incoming].filter(([, hello]) => this.#memberOf(hello) === member);
     return theirs.at(-1)?.[0] ?? null;
+  }
+
+  /**
+   * A process with fewer starts that outlives the newest one runs on an older copy of the disk. Its messages are ignored
+   * until it has suspended its vote, and repeats the handshake with a higher count.
+   */
+  #tellIfOlderCopy(member: MemberKey): void {
+    const startsSeen = this.#newest.get(member)?.starts ?? 0;
+    const outgoing = [...this.#links.values()].map(({ stream, hello }) => [stream, hello] as const);
+    const open = [...outgoing, ...this.#incoming].filter(([, hello]) => this.#memberOf(hello) === member);
+    if (open.some(([, hello]) => hello?.starts === startsSeen)) return;
+    for (const [stream] of open) stream?.send(encodeEnvelope({ hello: { ...this.events.hello(), startsSeen } }));
   }
 
   #rememberProcess(hello: Hello): void {

@@ -18,7 +18,7 @@ import { timingOf, type Event, type Timing } from "./core/messages.js";
 import { nextReplacement, withNewLearner } from "./core/voter-replacement.js";
 import type { RaftState } from "./core/raft-state.js";
 import { lockDisk, openDisk, type OpenedDisk, type DiskOptions } from "./store/open-metadata-directory.js";
-import type { Identity } from "./store/meta-properties.js";
+import { writeIdentity, type Identity } from "./store/meta-properties.js";
 import { QuorumDiskSpace } from "./store/quorum-disk-space.js";
 import { PeerRegistry } from "./peer-registry.js";
 import { logLeadership } from "./leadership-logging.js";
@@ -95,6 +95,7 @@ class Driver implements Quorum {
   readonly report = () => memberReport(this.#core);
   readonly mayRenew = () => this.#core?.mayRenew() === true;
   readonly earlierRenewalMs = () => (this.#raft?.renewedUntilMs ?? Infinity) - this.world.clock.nowMs();
+  #rejoining: Promise<void> | null = null;
   #closing = false;
   #closed = false;
 
@@ -247,6 +248,7 @@ class Driver implements Quorum {
     this.#reads.failAll();
     this.#changes.giveUp();
     await ended;
+    await this.#rejoining;
     await this.lock.release();
   }
 
@@ -358,9 +360,29 @@ class Driver implements Quorum {
   }
 
   #onHello(hello: Hello): void {
+    const { startsSeen = 0 } = hello;
+    if (startsSeen > this.#identity.starts && this.#core !== null && this.#rejoining === null && !this.#closing) {
+      this.#rejoining = this.#rejoinAsOlderCopy(this.#core, startsSeen);
+      this.world.own(this.#rejoining, "rejoining the quorum from an older copy");
+    }
     if (!this.#registry.note(hello)) return;
     if (this.#raft === null) this.#seekCluster();
     else this.#considerLearners();
+  }
+
+  /** The vote is suspended first, because the higher start count makes peers accept this node's messages again. */
+  async #rejoinAsOlderCopy(core: CoreLoop, startsSeen: number): Promise<void> {
+    const { directory, diskSpace } = this.diskOptions;
+    this.world.logger.warn(
+      { starts: this.#identity.starts, startsSeen },
+      "metadata directory is an older copy: this node does not vote until it has fetched the missing entries",
+    );
+    await core.onOlderCopy();
+    const identity = { ...this.#identity, starts: startsSeen + 1 };
+    await diskSpace.retryWhileFull(() => writeIdentity(diskSpace.world, directory, identity));
+    this.#identity = identity;
+    this.#rejoining = null;
+    if (!this.#closed) this.#peers.sendHello();
   }
 
   #seekCluster(): void {

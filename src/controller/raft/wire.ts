@@ -23,6 +23,8 @@ export interface Hello {
   readonly parts: boolean;
   /** The sender belongs to no cluster, but has the data of one, so no node may bootstrap. */
   readonly hasEarlierData?: true;
+  /** The receiver runs on an older copy of its disk: the sender has seen this higher `starts` from it. */
+  readonly startsSeen?: number;
 }
 
 export type Envelope =
@@ -61,6 +63,7 @@ export const BODIES = {
       [6, "reads", "uint32"],
       [7, "parts", "bool"],
       [8, "hasEarlierData", "bool"],
+      [9, "startsSeen", "uint64"],
     ],
   ],
   "pre-vote": [2, "PreVote", [TERM, [2, "lastIndex", "uint64"], [3, "lastTerm", "uint64"]]],
@@ -271,6 +274,7 @@ function helloOf(plain: Plain): Hello {
     reads: Number(plain["reads"]),
     parts: plain["parts"] === true,
     ...(plain["hasEarlierData"] === true && { hasEarlierData: true }),
+    ...(plain["startsSeen"] !== 0 && { startsSeen: Number(plain["startsSeen"]) }),
   };
 }
 

@@ -71,6 +71,8 @@ export type Event =
   | { readonly kind: "disconnected"; readonly peer: MemberKey; readonly refused: boolean }
   /** Stalled: a sync takes much longer than recent ones (store/group-commit-queue.ts). */
   | { readonly kind: "disk"; readonly stalled: boolean }
+  /** This member's disk is an older copy, so it may lack acknowledged entries. */
+  | { readonly kind: "older-copy" }
   /** This member's own snapshot is durable. */
   | { readonly kind: "compacted"; readonly snapshot: Snapshot }
   /** A leader's snapshot is complete, verified and durable. */

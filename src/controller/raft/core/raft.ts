@@ -76,6 +76,10 @@ export function step(raft: RaftState, event: Event, nowMs: number): readonly Eff
       raft.stalled = event.stalled;
       if (event.stalled && raft.role.name === "leader") stepDown(raft, out);
       break;
+    case "older-copy":
+      raft.repair = { upTo: null };
+      if (raft.role.name !== "follower") stepDown(raft, out);
+      break;
     case "compacted":
       onCompacted(raft, event.snapshot, out);
       break;
@@ -106,7 +110,7 @@ function causeOf(event: Event, hasLed: boolean, isNewTerm: boolean): LeaderLossC
   if (event.kind === "disconnected") return "refused";
   if (event.kind === "disk") return "disk-stalled";
   const message = event.kind === "message" ? event.message : null;
-  if (message?.kind === "pre-vote") return "stepped-down";
+  if (message?.kind === "pre-vote" || event.kind === "older-copy") return "stepped-down";
   if (message?.kind === "timeout-now" || (message?.kind === "vote" && message.transfer)) return "transfer";
   return isNewTerm ? "newer-term" : "removed";
 }

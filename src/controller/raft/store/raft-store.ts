@@ -154,6 +154,13 @@ export class RaftStore {
     return this.durable.rewrite();
   }
 
+  /** Records that the log may lack acknowledged entries, until `repaired` is called. */
+  async needsRepair(reason: string): Promise<void> {
+    const path = `${this.logDirectory}/repairing`;
+    await this.diskSpace.retryWhileFull(() => writeFileAtomically(this.world.disk, path, Buffer.from(reason, "utf8")));
+    this.repairing = true;
+  }
+
   /** Removes the marker file after the log has been repaired. */
   async repaired(): Promise<void> {
     if (!this.repairing) return;
