@@ -124,6 +124,7 @@ class Running {
       plan,
       isCorrupt: (node) => this.#corruption.isCorrupt(node),
       hasOldCopy: (node) => this.#corruption.hasOldCopy(node),
+      hasOldMetadataLog: (node) => this.#corruption.hasOldMetadataLog(node),
       damaged: this.#corruption.replicas.damaged,
       objectFaults: new Set(),
       onRestored: new EventListeners(),

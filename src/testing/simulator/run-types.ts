@@ -37,6 +37,8 @@ export interface Run {
   hasOldCopy?(node: number): boolean;
   /** Whether the replicas on these nodes suffice to elect a leader. Set by the probes, if the run has any. */
   canElect?: (partition: PartitionImage, nodes: readonly number[]) => boolean;
+  /** Whether the node has started from an old copy that includes its metadata log. */
+  hasOldMetadataLog?(node: number): boolean;
   /** The single replicas whose files are damaged. Their nodes do not count as corrupt. */
   readonly damaged?: DamagedReplicas;
   /** The active faults that damage objects in the bucket. */

@@ -115,6 +115,10 @@ export class CorruptionTracker {
     return this.#corruptions.get(node)?.isOldCopy === true;
   }
 
+  hasOldMetadataLog(node: number): boolean {
+    return this.hasOldCopy(node) && this.#corruptions.get(node)?.sparesQuorum === false;
+  }
+
   /**
    * Whether an injected fault, such as an I/O error or corruption, explains a process failure. Programming errors and
    * full disks never justify a failure.

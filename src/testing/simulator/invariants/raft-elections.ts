@@ -52,7 +52,7 @@ export const voteOnceDurably: Invariant = {
       if (before?.term === now.term && before.votedFor === now.votedFor) return;
       if (forgetful.has(key))
         return violate(`${key} has lost its vote file, and writes a new one with the same directory id`);
-      if (before !== undefined && now.term < before.term && run.hasOldCopy?.(id) !== true)
+      if (before !== undefined && now.term < before.term && run.hasOldMetadataLog?.(id) !== true)
         violate(`the durable term of ${key} decreases from ${before.term} to ${now.term}`);
       newest.set(key, now);
       if (now.votedFor !== null) once(key, now.term, now.votedFor);
@@ -156,7 +156,7 @@ export const leaderCompleteness: Invariant = {
       );
     });
     const votes = ({ node, key, message }: SentRaftMessage) => {
-      if (run.hasOldCopy?.(node.id) === true) return; // the other voters have those entries
+      if (run.hasOldMetadataLog?.(node.id) === true) return; // the other voters have those entries
       let last = raft.committedEnd;
       while (last > 0 && raft.committed[last]?.durableOn.has(key) !== true) last--;
       const fact = raft.committed[last];
