@@ -116,6 +116,10 @@ export class CoreLoop {
 
   /** Suspends this member's vote, also across restarts, until it has the leader's committed entries. */
   async onOlderCopy(): Promise<void> {
+    this.world.logger.warn(
+      {},
+      "metadata directory is an older copy: this node does not vote until it has fetched the missing entries",
+    );
     await this.#store.needsRepair("the directory is an older copy");
     this.event({ kind: "older-copy" });
   }

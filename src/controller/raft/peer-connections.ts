@@ -358,8 +358,8 @@ export class PeerConnections {
   }
 
   /**
-   * A process with fewer starts that outlives the newest one runs on an older copy of the disk. Its messages are ignored
-   * until it has suspended its vote, and repeats the handshake with a higher count.
+   * A process with fewer starts that outlives the newest one runs on an older copy of the disk. Its messages are
+   * ignored until it has suspended its vote, and repeats the handshake with a higher count.
    */
   #tellIfOlderCopy(member: MemberKey): void {
     const startsSeen = this.#newest.get(member)?.starts ?? 0;

@@ -18,7 +18,7 @@ import { timingOf, type Event, type Timing } from "./core/messages.js";
 import { nextReplacement, withNewLearner } from "./core/voter-replacement.js";
 import type { RaftState } from "./core/raft-state.js";
 import { lockDisk, openDisk, type OpenedDisk, type DiskOptions } from "./store/open-metadata-directory.js";
-import { writeIdentity, type Identity } from "./store/meta-properties.js";
+import { raiseStarts, type Identity } from "./store/meta-properties.js";
 import { QuorumDiskSpace } from "./store/quorum-disk-space.js";
 import { PeerRegistry } from "./peer-registry.js";
 import { logLeadership } from "./leadership-logging.js";
@@ -372,15 +372,8 @@ class Driver implements Quorum {
 
   /** The vote is suspended first, because the higher start count makes peers accept this node's messages again. */
   async #rejoinAsOlderCopy(core: CoreLoop, startsSeen: number): Promise<void> {
-    const { directory, diskSpace } = this.diskOptions;
-    this.world.logger.warn(
-      { starts: this.#identity.starts, startsSeen },
-      "metadata directory is an older copy: this node does not vote until it has fetched the missing entries",
-    );
     await core.onOlderCopy();
-    const identity = { ...this.#identity, starts: startsSeen + 1 };
-    await diskSpace.retryWhileFull(() => writeIdentity(diskSpace.world, directory, identity));
-    this.#identity = identity;
+    this.#identity = await raiseStarts(this.diskOptions, this.#identity, startsSeen);
     this.#rejoining = null;
     if (!this.#closed) this.#peers.sendHello();
   }

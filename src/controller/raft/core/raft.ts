@@ -72,13 +72,13 @@ export function step(raft: RaftState, event: Event, nowMs: number): readonly Eff
       if (raft.role.name === "leader") onPeerLost(raft.role, event.peer);
       else if (event.refused && event.peer === raft.leader) onLeaderGone(raft, out);
       break;
-    case "disk":
-      raft.stalled = event.stalled;
-      if (event.stalled && raft.role.name === "leader") stepDown(raft, out);
-      break;
     case "older-copy":
       raft.repair = { upTo: null };
       if (raft.role.name !== "follower") stepDown(raft, out);
+      break;
+    case "disk":
+      raft.stalled = event.stalled;
+      if (event.stalled && raft.role.name === "leader") stepDown(raft, out);
       break;
     case "compacted":
       onCompacted(raft, event.snapshot, out);

@@ -6,6 +6,7 @@ import { crc32c } from "../../../platform/base/crc32c.js";
 import { nodeId, uuid, type NodeId, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { makeDirectoryDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { World } from "../../../platform/world/world.js";
+import type { QuorumDiskSpace } from "./quorum-disk-space.js";
 
 export interface Identity {
   /** Empty until the disk belongs to a cluster. */
@@ -62,6 +63,17 @@ export async function writeIdentity(world: World, directory: string, identity: I
     `${directory}/meta.properties`,
     Buffer.from(`${[...lines, `${CHECKSUM}=${checksumOf(lines)}`].join("\n")}\n`, "utf8"),
   );
+}
+
+/** Stores a start count above the one that another node has seen from this disk. */
+export async function raiseStarts(
+  { directory, diskSpace }: { readonly directory: string; readonly diskSpace: QuorumDiskSpace },
+  identity: Identity,
+  startsSeen: number,
+): Promise<Identity> {
+  const raised = { ...identity, starts: startsSeen + 1 };
+  await diskSpace.retryWhileFull(() => writeIdentity(diskSpace.world, directory, raised));
+  return raised;
 }
 
 const CHECKSUM = "quorum.checksum";
