@@ -2,10 +2,11 @@
  * Decides whether a disk is persistently much slower than the disks of other brokers. Pure; slow-disk-monitor.ts
  * measures.
  *
- *   normal ──5 slow windows, no fast one──▶ slow ──6 fast windows, no slow one; doubled after each relapse──▶ normal
+ *   normal ──5 slow windows, no fast one──▶ slow ──6 windows, no slow one; doubled after each relapse──▶ normal
  *
- * The thresholds for slow and fast windows differ by a factor of two. A window in between counts for neither, so that a
- * disk near a threshold keeps its state, and an outlier does not restart the count.
+ * The thresholds for slow and fast windows differ by a factor of two. A window in between does not restart the
+ * detection. It does count toward recovery, or one stall would cost a disk of that speed its place in the ISR forever.
+ * The doubling keeps a disk near the threshold from flapping.
  *
  * A very slow disk becomes slow without waiting for the windows (`afterSlowRun`), and recovers like any other.
  */
@@ -15,7 +16,8 @@ import { CURRENT_MS, type SlowRun } from "../../../platform/world/slow-fsync-tra
 
 export const WINDOW_MS = 5_000;
 const SLOW = { fromMs: SUSPECT_SYNC_MS, ratio: 8, windows: 5 };
-const FAST = { ratio: 4, windows: 6, windowsMax: 384 };
+const FAST_RATIO = 4;
+const RECOVERY = { windows: 6, windowsMax: 384 };
 const SLOW_RUN_MS = 4_000;
 /** A disk that becomes slow again within this time may only have looked fast because it had less load. */
 const RELAPSE_MS = 60 * 60_000;
@@ -34,13 +36,13 @@ export interface NormalDisk {
   readonly name: "normal";
   /** Slow windows since the last fast one. */
   readonly windows: number;
-  /** The last recovery, and the number of fast windows that it took. */
+  /** The last recovery, and the number of windows that it took. */
   readonly recovery: { readonly atMs: number; readonly windows: number } | null;
 }
 
 export interface SlowDisk {
   readonly name: "slow";
-  /** The number of fast windows so far. The disk is normal again when this reaches `windowsNeeded`. */
+  /** Windows that were not slow. The disk is normal again when this reaches `windowsNeeded`. */
   readonly windows: number;
   readonly windowsNeeded: number;
   /** The latest slow fsync time, and the latest median of the other brokers. */
@@ -98,7 +100,7 @@ function afterNormal(speed: NormalDisk, syncMs: number, window: SyncWindow): Dis
 
 function becomeSlow({ recovery }: NormalDisk, syncMs: number, peerMs: number, window: SyncWindow): SlowDisk {
   const isRelapse = recovery !== null && window.nowMs - recovery.atMs < RELAPSE_MS;
-  const windowsNeeded = isRelapse ? Math.min(FAST.windowsMax, 2 * recovery.windows) : FAST.windows;
+  const windowsNeeded = isRelapse ? Math.min(RECOVERY.windowsMax, 2 * recovery.windows) : RECOVERY.windows;
   return { name: "slow", windows: 0, windowsNeeded, syncMs, peerMs, faster: fasterPeers(syncMs, window) };
 }
 
@@ -107,15 +109,14 @@ function afterSlow(speed: SlowDisk, syncMs: number, window: SyncWindow): DiskSpe
   if (isMuchSlower(syncMs, peerMs, window)) {
     const faster = allFasterPeers(speed, syncMs, window);
     // Even a healthy disk has a slow window now and then, which must not restart a long observation.
-    return { ...speed, windows: Math.max(0, speed.windows - FAST.windows), syncMs, peerMs, faster };
+    return { ...speed, windows: Math.max(0, speed.windows - RECOVERY.windows), syncMs, peerMs, faster };
   }
-  if (!isFast(syncMs, peerMs)) return speed;
   if (speed.windows + 1 < speed.windowsNeeded) return { ...speed, windows: speed.windows + 1, peerMs };
   return { name: "normal", windows: 0, recovery: { atMs: window.nowMs, windows: speed.windowsNeeded } };
 }
 
 function isFast(syncMs: number, peerMs: number): boolean {
-  return syncMs < FAST_SYNC_MS || syncMs < FAST.ratio * peerMs;
+  return syncMs < FAST_SYNC_MS || syncMs < FAST_RATIO * peerMs;
 }
 
 function isMuchSlower(syncMs: number, peerMs: number, { loopDelayMs }: SyncWindow): boolean {

@@ -49,10 +49,26 @@ test.each([
   expect(new Disk().run(20, syncMs, peersMs)).toBe(state);
 });
 
-test("a sample between the slow and recovery thresholds resets neither slow detection nor recovery", () => {
+test("a window between the slow and fast thresholds does not reset slow detection", () => {
   const disk = new Disk();
   expect([disk.run(4, 1_000), disk.run(1, 1_000, [2, 200]), disk.run(1, 1_000)]).toEqual(["normal", "normal", "slow"]);
-  expect([disk.run(5, 2), disk.run(1, 150), disk.run(1, 2)]).toEqual(["slow", "slow", "normal"]);
+});
+
+test.each([
+  ["199 ms against 2 ms", 199, [2, 2], "normal"],
+  ["200 ms against 2 ms", 200, [2, 2], "slow"],
+  ["799 ms against 100 ms", 799, [100, 100], "normal"],
+  ["800 ms against 100 ms", 800, [100, 100], "slow"],
+])("a disk that settles at %s ends in the same state, whether or not it was slow", (_, syncMs, peersMs, state) => {
+  const disk = new Disk();
+  disk.run(5, 2_000);
+  expect([disk.run(6, syncMs, peersMs), new Disk().run(6, syncMs, peersMs)]).toEqual([state, state]);
+});
+
+test("a disk that crosses the threshold again and again changes its state only a few times", () => {
+  const disk = new Disk();
+  const states = Array.from({ length: 100 }, () => [disk.run(5, 210), disk.run(6, 190)]).flat();
+  expect(states.filter((state, i) => state !== (states[i - 1] ?? "normal"))).toEqual(["slow", "normal", "slow"]);
 });
 
 test("one slow sample does not restart the long recovery period of a disk that was slow repeatedly", () => {
@@ -66,10 +82,10 @@ test("a busy event loop does not make a disk slow", () => {
   expect(new Disk().run(20, 600, [2, 2], 150)).toBe("normal");
 });
 
-test("a slow disk recovers only well below the thresholds, and not by being idle", () => {
+test("a slow disk recovers after six consecutive windows that are not slow, but not by being idle", () => {
   const disk = new Disk();
   disk.run(5, 2_000);
-  expect([disk.run(20, null), disk.run(20, 100), disk.run(20, 400, [100, 100])]).toEqual(["slow", "slow", "slow"]);
+  expect(disk.run(20, null)).toBe("slow");
   expect([disk.run(5, 99), disk.run(1, 200), disk.run(5, 99)]).toEqual(["slow", "slow", "slow"]);
   expect(disk.run(1, 99)).toBe("normal");
 });
