@@ -25,6 +25,7 @@ export function reportLeaderless({ coordination }: Parts, replica: Replica): voi
     highWatermark: replica.highWatermark,
     epochs: log.leaderEpochs.slice(-EPOCHS_MAX),
     start: replica.tier === null ? log.start : undefined,
+    localStart: replica.tier === null ? undefined : log.start,
   });
 }
 

@@ -187,6 +187,8 @@ export interface LeaderlessEnd extends TopicIdPartition {
   readonly epochs?: readonly { readonly epoch: number; readonly start: number }[] | undefined;
   /** Absent for a tiered partition, whose start is in the metadata. */
   readonly start?: number | undefined;
+  /** The first offset on the disk. No other replica adopts it, because earlier records may be in the bucket. */
+  readonly localStart?: number | undefined;
 }
 
 /** Asks a replica to raise its log start offset to `start`, and to report again. */

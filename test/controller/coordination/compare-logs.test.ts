@@ -8,6 +8,7 @@ import { decideConditions } from "../../../src/controller/coordination/decide/re
 import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { conditionOf } from "../../../src/controller/metadata/replica-disk-condition.js";
 import { SnapshotLoader, snapshotBlocks } from "../../../src/controller/metadata/snapshot.js";
+import { EMPTY_ROW } from "../../../src/controller/metadata/tier-table.js";
 import { Cluster, type Ends } from "./election-cluster.js";
 import { directory, ids } from "./model.js";
 
@@ -363,6 +364,22 @@ describe("the only eligible replica", () => {
     cluster.crash(3);
     expect(cluster.compare({ 1: end, 3: [1, 8, { start: 2 }] })).toBe(outcome);
   });
+});
+
+test.each([
+  [22, "1 adopts 23"],
+  [23, "1"],
+  [24, "1"],
+])("a tiered winner with local start %i needs the start in the metadata, and no other", (localStart, outcome) => {
+  const cluster = withOneEligible();
+  const { topicId } = cluster.p;
+  cluster.commit([
+    { kind: "tier-changed", change: { op: "enable", topicId, prefix: "c/t" } },
+    { kind: "tier-changed", change: { op: "row", topicId, partition: 0, row: { ...EMPTY_ROW, start: 23 } } },
+  ]);
+  cluster.up(1);
+  cluster.crash(3);
+  expect(cluster.compare({ 1: [1, 31, { localStart }], 3: [1, 30, { localStart: 28 }] })).toBe(outcome);
 });
 
 test("a wait names its brokers in the order of their ids, so that equal causes look equal", () => {

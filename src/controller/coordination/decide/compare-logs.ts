@@ -26,6 +26,7 @@ import {
   standingOf,
   type Standing,
 } from "../../metadata/replica-standing.js";
+import { rowOf } from "../../metadata/tier-table.js";
 import type { LeaderlessEnd } from "../broker-facing-interface.js";
 import { isAlive } from "./context.js";
 import { changed, elected, electedAlone, type TopicRules } from "./partition-change.js";
@@ -35,7 +36,7 @@ export type ReportedEnd = Omit<LeaderlessEnd, "topicId" | "partition"> & { reado
 
 export type Comparison =
   | { readonly is: "elected"; readonly row: PartitionChange }
-  /** `raise` is set if the winner must first adopt the highest reported log start offset. */
+  /** `raise` is set if the winner must first adopt a higher log start offset: a reported one, or that of its tier. */
   | { readonly is: "waiting"; readonly wait: ElectionWait; readonly raise?: { id: NodeId; start: number } };
 
 type Log = ReportedEnd & { readonly id: NodeId; readonly standing: Standing };
@@ -99,8 +100,12 @@ export function compareLogs(
   const starts = logs
     .filter((log) => eligible.includes(log.id) || contains(leader, log))
     .map(({ start }) => start ?? 0);
+  // The disk must have a tiered partition's start too, because disabling tiering removes it from the metadata.
+  const tier = image.tiers.topics.get(p.topicId);
+  if (tier !== undefined) starts.push(rowOf(tier, p.index).start);
   const start = Math.min(leader.end, Math.max(...starts));
-  if ((leader.start ?? start) < start) return { ...waiting("reports", [leader.id]), raise: { id: leader.id, start } };
+  const ownStart = leader.start ?? leader.localStart ?? start;
+  if (ownStart < start) return { ...waiting("reports", [leader.id]), raise: { id: leader.id, start } };
   assert(runs(leader.id) && leader.end >= best.end, "the leader runs, and has every record of the best eligible log");
   const election = changed(p, electedAlone(p, leader.id, { ...rules.of(p), unclean: isAllDamaged }));
   assert(election !== null, "an election changes the leader");
