@@ -23,8 +23,18 @@ test.each(["bun", "deno"])("%s is not told to upgrade the version of Node that i
   expect(releaseToUse("v24.3.0", { [name]: "2.0.0" })).toBeNull(),
 );
 
-test("the recommended version has no known bug and matches the README and the image", () => {
+test("the recommended version has no known bug and matches the image", () => {
   expect(releaseToUse(RECOMMENDED)).toBeNull();
-  expect(readFileSync(join(REPOSITORY, "README.md"), "utf8")).toContain(`Node ${RECOMMENDED}`);
   expect(readFileSync(join(REPOSITORY, "deploy/Dockerfile"), "utf8")).toContain(`FROM node:${RECOMMENDED}-`);
 });
+
+test.each(["README.md", "docs/start/local.md", "docs/operate/lifecycle.md"])(
+  "%s requires the first release without a known bug",
+  (page) => {
+    const text = readFileSync(join(REPOSITORY, page), "utf8");
+    const [, minor = "", patch = ""] = /(?:Use Node\S*|Releases before) 26\.(\d+)\.(\d+)/.exec(text) ?? [];
+    expect(releaseToUse(`v26.${minor}.${patch}`)).toBeNull();
+    const previous = patch === "0" ? `${Number(minor) - 1}.99` : `${minor}.${Number(patch) - 1}`;
+    expect(releaseToUse(`v26.${previous}`)).toBe(RECOMMENDED);
+  },
+);

@@ -7,7 +7,7 @@
 /** The first fixed release of the supported line. */
 const FIXED = [26, 13, 1];
 
-/** The version in README and in the container image. */
+/** The version in the container image. */
 export const RECOMMENDED = "26.15.1";
 
 /**
