@@ -124,7 +124,7 @@ test("an unresponsive broker leads nothing, and without a quorum leader it block
     "broker 3 is down; broker 2 is not answering; acks=all waits until the quorum has a leader",
   );
   expect(clientImpact([led, followed, followed], 3)).toBe(
-    "3 of 3 partitions are under-replicated, 1 of them cannot be read or written, 2 of them cannot be written with acks=all",
+    "1 of 3 partitions is offline and cannot be read or written; 2 of 3 partitions are under-replicated, 2 of them cannot be written with acks=all",
   );
 
   // Both brokers failed together, so the cluster metadata still shows them as healthy.
@@ -135,7 +135,7 @@ test("an unresponsive broker leads nothing, and without a quorum leader it block
     "leader is not answering: broker 3; broker 2 is not answering",
   ]);
   expect(clientImpact(both, 3)).toBe(
-    "3 of 3 partitions are under-replicated, 2 of them cannot be read or written, 1 of them cannot be written with acks=all",
+    "2 of 3 partitions are offline and cannot be read or written; 1 of 3 partitions is under-replicated, 1 of them cannot be written with acks=all",
   );
 
   // Either the quorum will soon remove the unresponsive broker, or only this client cannot reach it. The report
@@ -146,7 +146,7 @@ test("an unresponsive broker leads nothing, and without a quorum leader it block
   expect(why(false, -1, [2]).reason).toContain("no leader: waiting for broker 2");
 });
 
-test("status says how many under-replicated partitions clients cannot read or write", () => {
+test("status says how many partitions clients cannot read or write", () => {
   const [down, few, none] = [
     { reason: "broker 3 is down", codes: ["replica-down"] },
     { reason: "broker 3 is down; too few in-sync replicas for acks=all", codes: ["replica-down", "below-min-isr"] },
@@ -154,7 +154,7 @@ test("status says how many under-replicated partitions clients cannot read or wr
   ] as const;
   expect(clientImpact([down, down], 9)).toBe("2 of 9 partitions are under-replicated, all can be read and written");
   expect(clientImpact([few, down, none], 9)).toBe(
-    "3 of 9 partitions are under-replicated, 1 of them cannot be read or written, 1 of them cannot be written with acks=all",
+    "1 of 9 partitions is offline and cannot be read or written; 2 of 9 partitions are under-replicated, 1 of them cannot be written with acks=all",
   );
 });
 

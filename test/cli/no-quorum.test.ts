@@ -251,7 +251,7 @@ test("status does not promise writes that wait for brokers which died together w
       problems: [
         "broker 2 is not answering",
         "the metadata quorum has no leader: waiting for node 2",
-        "2 of 2 partitions are under-replicated, 1 of them cannot be read or written, 1 of them cannot be written with acks=all",
+        "1 of 2 partitions is offline and cannot be read or written; 1 of 2 partitions is under-replicated, 1 of them cannot be written with acks=all",
       ],
     },
   });

@@ -106,7 +106,7 @@ test("once the quorum is lost, status does not report unavailable operations as 
   });
   expect(shown.code).toBe(2);
   expect(shown.stdout).toMatch(
-    /;\s+6 of 6 partitions are under-replicated, [1-5] of them cannot be read or written, [1-5] of them cannot be written with acks=all\n/,
+    /;\s+[1-5] of 6 partitions (is|are) offline and cannot be read or written; [1-5] of 6 partitions (is|are) under-replicated, [1-5] of them cannot be written with acks=all\n/,
   );
   const checked = await cluster.command("check"); // The remaining broker has not been notified that node 2 is dead.
   expect(checked.code).toBe(2);

@@ -174,7 +174,7 @@ const stopsReaders = (reason: Reason) =>
   hasCode(reason, "no-leader", "election-pending", "comparing-logs", "leader-unresponsive");
 const stopsWriters = (reason: Reason) => !stopsReaders(reason) && hasCode(reason, "below-min-isr", "isr-stuck");
 /** Producers wait until the unresponsive broker leaves the ISR, unless it is unreachable only from this client. */
-const mayStopWriters = (reason: Reason) => hasCode(reason, "leader-unresponsive", "replica-unresponsive");
+const mayStopWriters = (reason: Reason) => hasCode(reason, "replica-unresponsive");
 /** Problems that a partition can have even if all its replicas are in sync. */
 const IMPAIRMENTS: readonly ReasonCode[] = [...CORRUPT, "producer-state-incomplete", "isr-disk-full", "stalled"];
 
@@ -194,25 +194,28 @@ export function clientImpact(reasons: readonly Reason[], partitions: number): st
   const groups = byReason(reasons);
   const count = (is: (reason: Reason) => boolean) =>
     groups.reduce((sum, group) => sum + (is(group) ? group.members.length : 0), 0);
-  const leaderless = count(stopsReaders);
+  const offline = count(stopsReaders);
   const rejecting = count(stopsWriters);
-  const felt = [
-    ...(leaderless === 0 ? [] : [`${thousands(leaderless)} of them cannot be read or written`]),
-    ...(rejecting === 0 ? [] : [`${thousands(rejecting)} of them cannot be written with acks=all`]),
-  ];
+  const felt = rejecting === 0 ? [] : [`${thousands(rejecting)} of them cannot be written with acks=all`];
   const corrupt = count((one) => hasCode(one, ...CORRUPT));
   const stalled = count((one) => hasCode(one, "stalled"));
-  const lacking = count(({ codes }) => ![...IMPAIRMENTS, "replica-corrupt"].some((code) => code === codes[0]));
+  // As in Kafka's UnderReplicatedPartitions metric, only a partition with a leader counts as under-replicated.
+  const lacking = count(
+    (one) => !stopsReaders(one) && ![...IMPAIRMENTS, "replica-corrupt"].some((code) => code === one.codes[0]),
+  );
   const unrepaired = count((one) => hasCode(one, "replica-corrupt"));
   const full = count((one) => hasCode(one, "isr-disk-full"));
   const incomplete = count((one) => hasCode(one, "producer-state-incomplete"));
   const able =
-    full + stalled + incomplete > 0 || count(mayStopWriters) > 0
+    offline + full + stalled + incomplete > 0 || count(mayStopWriters) > 0
       ? []
       : [corrupt > 0 ? "all can be written" : "all can be read and written"];
   const of = `of ${counted(partitions, "partition")}`;
   const lack = `${thousands(lacking)} ${of} ${lacking === 1 ? "is" : "are"} under-replicated`;
   return [
+    ...(offline === 0
+      ? []
+      : [`${thousands(offline)} ${of} ${offline === 1 ? "is" : "are"} offline and cannot be read or written`]),
     ...(stalled === 0
       ? []
       : [`${thousands(stalled)} ${of} ${stalled === 1 ? "is" : "are"} stalled: writes are not committed`]),

@@ -40,6 +40,15 @@ test("all partition counts in the summary have thousands separators", () => {
   );
 });
 
+test("an offline partition does not count as under-replicated", () => {
+  const offline = { reason: "no leader: waiting for broker 3", codes: ["no-leader"] } as const;
+  const degraded = { reason: "broker 3 is down", codes: ["replica-down"] } as const;
+  expect(clientImpact([offline, offline], 2)).toBe("2 of 2 partitions are offline and cannot be read or written");
+  expect(clientImpact([degraded, offline], 4)).toBe(
+    "1 of 4 partitions is offline and cannot be read or written; 1 of 4 partitions is under-replicated",
+  );
+});
+
 /** Brokers 1 and 2 run, 3 and 4 are down, and 5 is unregistered. The ISR is empty. */
 function whyOffline(eligible: readonly number[], wait: ElectionWait | null, offline: readonly number[] = []) {
   const partition = {
