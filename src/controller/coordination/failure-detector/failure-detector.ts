@@ -143,12 +143,16 @@ export class FailureDetector {
     this.world.own(proof, `dialling broker ${id}`);
   }
 
-  /** The time since the broker's last heartbeat or, if it has sent none here, since its node's voter last responded. */
+  /**
+   * The time since the broker's last heartbeat. If it has sent none here, the time since this controller became active
+   * or since its node's voter last responded, whichever is longer: a restarted node votes before its broker registers.
+   */
   silentMs(id: NodeId): number | undefined {
     const watched = this.#watched.get(id);
-    if (watched?.isUnheard === false) return this.world.clock.nowMs() - watched.heardMs;
+    const unheardMs = watched === undefined ? 0 : this.world.clock.nowMs() - watched.heardMs;
+    if (watched?.isUnheard === false) return unheardMs;
     const ms = this.parts.vote.silentMs(id) ?? Infinity;
-    return ms < SLOW_MS ? ms : undefined; // a larger value means that the voter has never responded
+    return ms < SLOW_MS ? Math.max(ms, unheardMs) : undefined; // larger if the voter has never responded
   }
 
   /** Returns internal state for simulators and tests, without side effects. */

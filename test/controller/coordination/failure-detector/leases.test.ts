@@ -53,6 +53,27 @@ test("only a broker that is silent for a whole lease is declared dead, soon afte
   expect(dead[0]?.atMs).toBeLessThan(5_000 + LEASE_MS + 200);
 });
 
+test("a broker that sends no heartbeat to a new controller is silent for a lease, even if its voter responds", async () => {
+  const net = new TestNet();
+  const model = new Model();
+  model.up(1);
+  const silences: (number | undefined)[] = [];
+  const detector: FailureDetector = new FailureDetector(net.node("c").world, {
+    ...LEASES_ALONE,
+    vote: { ...LEASES_ALONE.vote, silentMs: () => 0 },
+    image: () => model.image,
+    addresses: () => [],
+    onDead: (id) => {
+      silences.push(detector.silentMs(id));
+      model.fence(id);
+    },
+  });
+  detector.begin();
+  await net.run(2 * LEASE_MS);
+  expect(silences).toHaveLength(1);
+  expect(silences[0]).toBeGreaterThanOrEqual(LEASE_MS);
+});
+
 test("a controller does not count its own pause as a broker's silence", async () => {
   for (const [fromMs, forMs] of [
     [1_000, 2_500],
