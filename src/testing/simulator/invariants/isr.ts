@@ -1,8 +1,8 @@
 /** Invariants of the set of in-sync replicas. */
-import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
 import { minIsrOf } from "../cluster-health-checks.js";
 import { explainsLack } from "../probes/damaged-replicas.js";
-import { isGivenUp } from "../probes/given-up.js";
+import { giveUpStepOf } from "../probes/given-up.js";
 import type { LogReplica } from "../probes/replica-segments-probe.js";
 import type { BrokerNumberName } from "../../../controller/metadata/broker-settings.js";
 import type { Invariant } from "./invariant.js";
@@ -163,7 +163,10 @@ export const laggardsLeave: Invariant = {
   },
 };
 
-/** A replica leaves the ISR and the ELR with a new disk, an old copy, or a loss that an injected fault explains. */
+/**
+ * A replica leaves the ISR and the ELR if it reports a new disk or a loss that an injected fault explains, with the
+ * registration that reveals an old copy, or when the operator gives up its lost disk.
+ */
 export const minIsr: Invariant = {
   name: "min-isr",
   source: "KIP-966",
@@ -171,20 +174,19 @@ export const minIsr: Invariant = {
   watch(run, { metadata, controllers, brokers, injected }, violate) {
     metadata.onRow.on((row) => {
       const { topic, before, change, members, position, image } = row;
-      if (isGivenUp(run, row)) return;
       if (change.unclean && run.uncleanlyLed.has(`${topic}-${before.index}`)) return;
       const had = [...before.isr, ...before.elr];
       const has = [...change.isr, ...change.elr];
       const required = Math.min(minIsrOf(run.cluster, image, topic, members), had.length);
       if (has.length >= required) return;
-      const excused = had
-        .filter((id) => !has.includes(id))
-        .every(
-          (id) =>
-            (controllers.renewed.has(id) || controllers.hasLost(id, before) || run.hasOldCopy?.(id) === true) &&
-            injected.explainsLoss(id, topic, before),
-        );
-      if (!excused)
+      const hasReported = (id: NodeId) =>
+        controllers.renewed.has(id) ||
+        controllers.hasLost(id, before) ||
+        (run.hasOldCopy?.(id) === true && controllers.isRegisteringOlderCopy(image.broker(id)));
+      const isExcused = (id: NodeId) =>
+        (hasReported(id) && injected.explainsLoss(id, topic, before)) ||
+        (run.isCorrupt(id) && giveUpStepOf(run, row) === "assignment");
+      if (!had.every((id) => has.includes(id) || isExcused(id)))
         violate(
           `${topic}-${before.index} at ${position}: ISR and ELR go from ${had.join(", ")} to ${has.join(", ") || "none"}, at least ${required} are required`,
         );

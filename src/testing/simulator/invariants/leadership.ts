@@ -1,9 +1,12 @@
 /** Invariants of partition leader elections and epochs. */
-import type { Uuid } from "../../../platform/base/branded-id-types.js";
+import { registeredBroker } from "../../../controller/metadata/image-interfaces.js";
+import { conditionOf } from "../../../controller/metadata/replica-disk-condition.js";
+import type { NodeId, Uuid } from "../../../platform/base/branded-id-types.js";
 import { partitionsOf } from "../find-active-controller.js";
 import { isUncleanEnabled } from "../cluster-health-checks.js";
 import { getOrInsert } from "../map-helpers.js";
-import { isGivenUp } from "../probes/given-up.js";
+import { giveUpStepOf } from "../probes/given-up.js";
+import { ReportedEnds } from "../probes/reported-ends.js";
 import type { Invariant } from "./invariant.js";
 
 export const partitionEpochs: Invariant = {
@@ -81,8 +84,9 @@ export const oneLeaderPerEpoch: Invariant = {
 export const leaderInIsrOrElr: Invariant = {
   name: "leader-in-isr-or-elr",
   source: "KIP-966",
-  says: "A leader is elected from the ISR or the eligible leader replicas (ELR), or wins a comparison of logs after a crash. Unless both are empty, an unclean election has to be enabled or requested.",
+  says: "A leader is elected from the ISR or the eligible leader replicas (ELR), or wins a comparison of logs after a crash. If both are empty, no running eligible replica has a longer log. Any other election is unclean, and has to be enabled or requested.",
   watch(run, { metadata, controllers }, violate) {
+    const ends = new ReportedEnds(controllers);
     metadata.onRow.on((row) => {
       const { topic, before, change, members, position, image } = row;
       const report = (text: string) => violate(`${topic}-${before.index} at ${position}: ${text}`);
@@ -101,10 +105,15 @@ export const leaderInIsrOrElr: Invariant = {
         (before.leader === null && before.unchecked !== undefined) ||
         members.removing.length < before.removing.length;
       if (!eligible && !change.unclean) return report(`broker ${leader} is elected, but was in neither: ${sets}`);
-      if (!change.unclean || isUncleanEnabled(run.plan, image, topic) || controllers.uncleanAsked) return;
-      if (isGivenUp(run, row)) return;
-      if (before.isr.length + before.elr.length > 0)
-        return report(`broker ${leader} is elected uncleanly, which was not enabled: ${sets}`);
+      if (change.unclean && (isUncleanEnabled(run.plan, image, topic) || controllers.uncleanAsked)) return;
+      if (before.isr.length + before.elr.length > 0) {
+        if (change.unclean) report(`broker ${leader} is elected uncleanly, which was not enabled: ${sets}`);
+        return;
+      }
+      // The operator chooses which log to keep.
+      const longer = giveUpStepOf(run, row) === "election" ? undefined : ends.longerThan(leader, before, image);
+      if (longer !== undefined)
+        report(`the ISR and the ELR were empty, and broker ${leader} is elected, but ${longer} reported a longer log`);
     });
   },
 };
@@ -119,14 +128,18 @@ export const replicasLeaveLast: Invariant = {
   says: "A reassignment removes old replicas only after all new replicas are in sync.",
   watch(run, { metadata }, violate) {
     metadata.onRow.on((row) => {
-      const { topic, before, change, position } = row;
+      const { topic, before, change, position, image } = row;
       const { replicas } = row.members;
-      if (replicas === before.replicas || isGivenUp(run, row)) return;
+      if (replicas === before.replicas) return;
       const report = (text: string) => violate(`${topic}-${before.index} at ${position}: ${text}`);
       const old = before.replicas.filter((id) => !before.adding.includes(id));
       const left = old.filter((id) => !replicas.includes(id));
       const late = replicas.filter((id) => !old.includes(id) && !change.isr.includes(id));
-      if (left.length > 0 && late.length > 0)
+      // The operator's new assignment replaces only replicas that have no log left.
+      const isGivenUp = (id: NodeId) =>
+        (registeredBroker(image, id) === null || conditionOf(before, id) === "offline") &&
+        giveUpStepOf(run, row) === "assignment";
+      if (late.length > 0 && !left.every(isGivenUp))
         report(`${left.join(", ")} are removed, but ${late.join(", ")} are not in sync yet`);
       if (change.leaderEpoch <= before.leaderEpoch)
         report(

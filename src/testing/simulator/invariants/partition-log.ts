@@ -284,14 +284,27 @@ export const deletedStaysDeleted: Invariant = {
       const replica = logs.replicaOf(id, facts);
       return replica === null ? 0 : Math.max(replica.durableStart, replica.checkpointedStart);
     };
-    eligible.onElection.on(({ before, eligible: ids }) => {
+    /** Starts that were on no eligible disk at an election. Its winner may still have had them in memory. */
+    const erased = new Map<PartitionBatches, { readonly start: number; readonly epoch: number }>();
+    eligible.onElection.on(({ before, change, eligible: ids }) => {
       const facts = logs.partitions.get(`${before.topicId}/${before.index}`);
-      if (facts === undefined || !deleted.has(facts) || !ids.every((id) => run.isCorrupt(id))) return;
-      deleted.set(facts, Math.min(deleted.get(facts) ?? 0, Math.max(...ids.map((id) => keptBy(id, facts)))));
+      if (facts === undefined) return;
+      erased.delete(facts);
+      if (ids.length === 0 || !ids.every((id) => run.isCorrupt(id))) return;
+      const [start, kept] = [deleted.get(facts) ?? 0, Math.max(...ids.map((id) => keptBy(id, facts)))];
+      if (kept >= start) return;
+      erased.set(facts, { start, epoch: change.leaderEpoch });
+      deleted.set(facts, kept);
     });
     brokers.onMark.on(({ node, replica: { facts }, row }) => {
+      if (row.role !== "leader" || facts.hasLost) return;
+      const earlier = erased.get(facts);
+      if (earlier?.epoch === row.epoch) {
+        erased.delete(facts);
+        deleted.set(facts, Math.max(deleted.get(facts) ?? 0, Math.min(earlier.start, row.start)));
+      }
       const start = deleted.get(facts) ?? 0;
-      if (row.role !== "leader" || row.start >= start || facts.hasLost) return;
+      if (row.start >= start) return;
       if (metadata.image.topicById(facts.topicId)?.partition(facts.partition)?.leaderEpoch === row.epoch)
         violate(`node ${node} leads ${facts.name} from offset ${row.start}, but records below ${start} were deleted`);
     });

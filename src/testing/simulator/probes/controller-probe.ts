@@ -2,6 +2,7 @@
  * Calls between brokers and controllers that invariants need: ISR changes, registrations with lost records, heartbeats,
  * epochs, producer ids.
  */
+import type { LeaderlessEnd } from "../../../controller/coordination/broker-facing-interface.js";
 import { decodeCall } from "../../../controller/coordination/calls/envelope.js";
 import {
   type BrokerRequest,
@@ -13,12 +14,14 @@ import {
   SESSION,
 } from "../../../controller/coordination/broker-controller-messages.js";
 import type { FeedMessage } from "../../../controller/metadata/stream-to-brokers.js";
-import type { PartitionImage } from "../../../controller/metadata/image-interfaces.js";
+import type { BrokerImage, PartitionImage } from "../../../controller/metadata/image-interfaces.js";
+import { getOrInsert } from "../map-helpers.js";
 import { RpcReassembler } from "./rpc-reassembler.js";
 import { EventListeners } from "./event-listeners.js";
 
 export type IsrRequest = Extract<BrokerRequest, { kind: "alter-isr" }>["changes"][number] & { readonly from: number };
 export type Registration = Extract<BrokerRequest, { kind: "register" }>["broker"];
+export type EndReport = LeaderlessEnd & { readonly from: number };
 export type Registered = { readonly to: number; readonly epoch: bigint };
 
 /** The number of recent ISR change requests to keep. Older requests are irrelevant. */
@@ -63,6 +66,7 @@ export class ControllerProbe {
       readonly stopping?: boolean;
     }
   >();
+  readonly onLeaderlessEnd = new EventListeners<EndReport>();
   /** Emitted when a controller rejects a broker's request or one of its ISR changes. */
   readonly onRejected = new EventListeners<{ readonly to: number; readonly error: string }>();
   readonly onAdminError = new EventListeners<string>();
@@ -86,6 +90,8 @@ export class ControllerProbe {
   readonly renewed = new Set<number>();
   readonly #disks = new Map<number, string>();
   readonly #lost = new Set<string>();
+  /** Broker → its incarnations, oldest first → the broker epochs of the clean shutdowns that they have reported. */
+  readonly #shutdownEpochs = new Map<number, Map<string, readonly bigint[]>>();
 
   constructor() {
     this.onHeartbeat.on(({ from, yields }) => void this.yielding[yields === true ? "add" : "delete"](from));
@@ -93,6 +99,9 @@ export class ControllerProbe {
       const disk = ask.directories.join();
       if ((this.#disks.get(from) ?? disk) !== disk) this.renewed.add(from);
       this.#disks.set(from, disk);
+      const shutdowns = getOrInsert(this.#shutdownEpochs, from, () => new Map<string, readonly bigint[]>());
+      const epochs = ask.cleanShutdowns?.map(({ epoch }) => epoch) ?? [];
+      shutdowns.set(ask.incarnation, [...new Set([...(shutdowns.get(ask.incarnation) ?? []), ...epochs])]);
       for (const { topicId, partition } of ask.lost) this.#lost.add(`${from}/${topicId}/${partition}`);
     });
   }
@@ -100,6 +109,14 @@ export class ControllerProbe {
   /** Whether a broker has reported lost records of that partition with a registration. */
   hasLost(broker: number, { topicId, index }: Pick<PartitionImage, "topicId" | "index">): boolean {
     return this.#lost.has(`${broker}/${topicId}/${index}`);
+  }
+
+  /** Whether an incarnation after the registered one has asked to register with a disk from before that one. */
+  isRegisteringOlderCopy(broker: BrokerImage | null): boolean {
+    if (broker === null) return false;
+    const asked = [...(this.#shutdownEpochs.get(broker.id) ?? [])];
+    const later = asked.slice(asked.findIndex(([incarnation]) => incarnation === broker.incarnation) + 1);
+    return later.some(([, epochs]) => epochs.some((epoch) => epoch < broker.epoch));
   }
 
   sent(from: number, to: number, method: string, bytes: Uint8Array): void {
@@ -128,6 +145,7 @@ export class ControllerProbe {
           for (const outcome of message.outcomes) if (!outcome.ok) this.onRejected.emit({ to, error: outcome.error });
           return;
         }
+        for (const end of message.ends ?? []) this.onLeaderlessEnd.emit({ ...end, from });
         for (const change of message.changes) this.#asks.push({ ...change, from });
         if (this.#asks.length > 2 * ASKS_MAX) this.#asks.splice(0, ASKS_MAX);
         return;

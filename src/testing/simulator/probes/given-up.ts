@@ -1,11 +1,26 @@
 import type { Run } from "../run-types.js";
 import type { RowChanged } from "./metadata-probe.js";
 
-/** Whether the change is one of the two with which the operator accepts a loss: the new assignment, or the election. */
-export function isGivenUp({ givenUp }: Run, { before, batch }: RowChanged): boolean {
-  const { topicId, index, partitionEpoch } = before;
-  return (
-    batch.some(({ kind }) => kind === "partitions-reassigned") &&
-    [partitionEpoch, partitionEpoch - 1].some((epoch) => givenUp?.has(`${topicId}/${index}/${epoch}`) === true)
-  );
+/**
+ * The operator accepts a loss with two changes in one batch: a new assignment, and an unclean election. The command can
+ * be rejected, so another change may follow the partition epoch for which it was sent.
+ *
+ * @returns which of the two the row is, or null
+ */
+export function giveUpStepOf(
+  { givenUp }: Run,
+  { before, change, batch }: RowChanged,
+): "assignment" | "election" | null {
+  const { topicId, index } = before;
+  const rowOf = (kind: "partitions-reassigned" | "partitions-changed") =>
+    batch
+      .flatMap((record) => (record.kind === kind && record.topicId === topicId ? [...record.rows] : []))
+      .find((row) => row.index === index);
+  const assignment = rowOf("partitions-reassigned");
+  if (assignment === undefined || givenUp?.has(`${topicId}/${index}/${assignment.partitionEpoch - 1}`) !== true)
+    return null;
+  const election = rowOf("partitions-changed");
+  if (election === undefined || !("unclean" in election) || !election.unclean) return null;
+  if (change.partitionEpoch === assignment.partitionEpoch) return "assignment";
+  return change.partitionEpoch === election.partitionEpoch ? "election" : null;
 }
