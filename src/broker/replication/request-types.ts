@@ -171,6 +171,8 @@ export interface FetchedPartition {
   readonly writtenEnd: number;
   /** The log's `expiredBelow`, if a follower receives records. */
   readonly expiredBelow?: number | null;
+  /** The log's purge offset, if a follower receives records. Otherwise 0. */
+  readonly purgedTo?: number;
   readonly diverging: { readonly epoch: number; readonly end: number } | null;
   readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
   readonly aborted:

@@ -15,6 +15,7 @@ function log(start: number, end: number, epochs: readonly (readonly [epoch: numb
     lastEpoch: table.last,
     newestLeaderEpoch: Infinity,
     isElectable: false,
+    purgedTo: 0,
     endOfEpoch: (epoch) => table.endOf(epoch, end),
   };
 }
@@ -25,6 +26,22 @@ const reply = (change: Partial<LeaderReply>): LeaderReply => ({
   first: null,
   highWatermark: 100,
   ...change,
+});
+
+test.each([
+  ["a log that lacks the last removed tombstone is replaced", [0, 49, 20], 50, { do: "replace-stale" }],
+  ["a log that ends with that tombstone continues", [0, 50, 20], 50, { do: "append" }],
+  ["a copy in progress continues", [0, 10, 50], 50, { do: "append" }],
+  ["a copy starts again if its next source has removed more", [0, 10, 50], 51, { do: "replace-stale" }],
+  ["an empty log first adopts the leader's offset", [0, 0, 0], 50, { do: "adopt-purged", to: 50 }],
+  ["an empty log adopts a lower offset too", [0, 0, 50], 0, { do: "adopt-purged", to: 0 }],
+  ["an empty log that has the leader's offset appends", [0, 0, 50], 50, { do: "append" }],
+  ["an empty log that starts after both offsets appends", [50, 50, 20], 50, { do: "append" }],
+] as const)("purge offset: %s", (_, [start, end, own], purgedTo, step) => {
+  for (const isElectable of [false, true]) {
+    const ours = { ...log(start, end, [[1, start]]), purgedTo: own, isElectable };
+    expect(onReply(ours, reply({ first: end, purgedTo }))).toEqual(step);
+  }
 });
 
 describe("a response with a diverging epoch only truncates", () => {

@@ -301,6 +301,7 @@ export class Model {
       lastEpoch: -1,
       newestLeaderEpoch: Infinity,
       isElectable: false,
+      purgedTo: 0,
       endOfEpoch: (epoch: number) => broker.epochs.endOf(epoch, broker.entries.length),
     };
     const step = onReply(log, {

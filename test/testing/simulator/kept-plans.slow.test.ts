@@ -69,6 +69,7 @@ test.each([
   ["a log continues after a torn write among its deleted records", "hole-among-deleted-records"],
   ["a power loss of all replicas may go unreported if the non-durable list is damaged", "non-durable-list-damaged"],
   ["a log whose local segments were all removed still ends after its tiered records", "every-local-segment-removed"],
+  ["an old copy of a disk does not restore keys whose tombstones have expired", "old-copy-keeps-deleted-keys"],
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });

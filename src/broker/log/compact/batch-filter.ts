@@ -60,6 +60,8 @@ export class BatchFilter {
   dueMs = Infinity;
   /** The offsets of removed markers, whose entries must be removed from the aborted transaction index. */
   readonly goneMarkers: number[] = [];
+  /** The offset after the last expired tombstone or marker that was removed, or 0. */
+  purgedTo = 0;
   #epoch = -1;
   /** Producers with transactional data whose marker comes later. */
   readonly #open = new Set<bigint>();
@@ -113,6 +115,7 @@ export class BatchFilter {
       return batch;
     }
     this.goneMarkers.push(header.lastOffset);
+    this.purgedTo = header.lastOffset + 1;
     return stays ? placeholder(header) : null;
   }
 
@@ -165,7 +168,10 @@ export class BatchFilter {
     if (this.keys.get(this.hash) > offset) return "removed";
     if (record.valueBytes >= 0) return "value";
     if (!isOver) return "tombstone";
-    if (offset < this.rules.forgetBelow) return "removed";
+    if (offset < this.rules.forgetBelow) {
+      this.purgedTo = offset + 1;
+      return "removed";
+    }
     this.awaited++;
     return "tombstone";
   }

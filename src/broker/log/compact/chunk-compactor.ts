@@ -60,6 +60,7 @@ export interface Rewritten {
   /** The earliest expiration time of the tombstones and markers seen so far, or null if there are none. */
   readonly dueMs: number | null;
   readonly goneMarkers: readonly number[];
+  readonly purgedTo: number;
   readonly changed: boolean;
 }
 
@@ -168,6 +169,7 @@ export class ChunkCompactor {
       awaited: fates.awaited - before.awaited,
       dueMs: fates.dueMs === Infinity ? null : fates.dueMs,
       goneMarkers: fates.goneMarkers.splice(0),
+      purgedTo: fates.purgedTo,
     };
   }
 }

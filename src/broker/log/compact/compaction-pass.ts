@@ -49,6 +49,7 @@ export class CompactionPass {
   readonly #keysMaxBytes: number;
   #keysBytes = 0;
   #awaitsMarker = false;
+  #purgedTo = 0;
   readonly #report: { -readonly [Field in keyof PassReport]: PassReport[Field] };
 
   constructor(
@@ -203,6 +204,7 @@ export class CompactionPass {
           this.#report.keyless += facts.keyless;
           this.#report.awaited += facts.awaited;
           this.#report.dueMs = facts.dueMs;
+          this.#purgedTo = facts.purgedTo;
           const goneMarkers = new Set(facts.goneMarkers);
           cleaned.addAborted(ended.filter(({ lastOffset }) => !goneMarkers.has(lastOffset)));
           await cleaned.write(batches);
@@ -231,6 +233,8 @@ export class CompactionPass {
     await alone(async () => {
       if (!this.#isUnchanged() || old.some((one) => one.offsets.isReleased))
         throw new PassEnded("changed", "the log was truncated, or its oldest segments were deleted");
+      if (this.#purgedTo > services.checkpoints.purgedTo(state.key))
+        await services.checkpoints.savePurged(state.key, this.#purgedTo);
       try {
         await swapIn(this.parts, old, cleaned);
       } catch (cause) {

@@ -6,10 +6,12 @@
  *   chunk-compactor.ts  rewrites batches in a worker thread, using batch-filter.ts
  *   swap.ts                       replaces segments crash-safely
  *
- * Two offsets are persisted. The `compacted` file in the partition directory stores the offset below which values may
+ * Three offsets are persisted. The `compacted` file in the partition directory stores the offset below which values may
  * have been removed: a follower that truncates below it must refetch the whole log. `compacted-offset-checkpoint` in
- * the log directory stores the end of the last complete pass, where the next pass starts indexing keys.
+ * the log directory stores the end of the last complete pass, where the next pass starts indexing keys, and the
+ * purge offset (`purgedTo`).
  */
+import { assert } from "../../../platform/base/assert.js";
 import { expiryOf } from "../../../platform/world/expiry-clocks.js";
 import { unlessExhausted } from "../../../platform/world/full-disk.js";
 import { firstTimestamp } from "../recover/reindex-start-position.js";
@@ -111,6 +113,28 @@ export class LogCompaction {
     if (report.ended === null && !state.closed && state.cuts === cuts)
       await unlessExhausted(() => services.checkpoints.saveCleaned(state.key, report.indexedTo, dueMs));
     return report;
+  }
+
+  /**
+   * The purge offset: expired tombstones and markers may have been removed below it, here or on the replica that this
+   * log was copied from. The log has none of the records that they applied to. The limit guards against an entry that
+   * 0.6.0 has left behind for an earlier log with this name.
+   */
+  get purgedTo(): number {
+    const { state, services } = this.parts;
+    return Math.min(services.checkpoints.purgedTo(state.key), state.compactedTo);
+  }
+
+  /** The stored purge offset, which a follower has before it receives the first compacted batch. */
+  get adoptedPurgedTo(): number {
+    return this.parts.services.checkpoints.purgedTo(this.parts.state.key);
+  }
+
+  /** Called before an empty log copies its leader's. On a full disk, the next checkpoint saves the offset. */
+  async adoptPurgedTo(to: number): Promise<void> {
+    const { state, services } = this.parts;
+    assert(state.start === state.end, "only an empty log adopts its leader's purge offset");
+    await unlessExhausted(() => services.checkpoints.savePurged(state.key, to));
   }
 
   /** When the next tombstone or marker expires, by the wall clock. */

@@ -3,8 +3,9 @@
  *
  * - recovery-point-offset-checkpoint: each log's durable end offset, written some time after it changes. Recovery scans
  *   from this offset, and treats missing records below it as lost.
- * - compacted-offset-checkpoint: how far each log is compacted and when its next tombstone expires, written after each
- *   pass. A log with offset gaps has an entry even before its first pass, in case it loses its compaction mark.
+ * - compacted-offset-checkpoint: how far each log is compacted, its purge offset, and when its next tombstone expires,
+ *   written after each pass. A log with offset gaps has an entry even before its first pass, in case it loses its
+ *   compaction mark.
  * - log-start-offset-checkpoint: advanced log start offsets, written immediately so that deleted records cannot
  *   reappear.
  *
@@ -63,6 +64,8 @@ export async function readCheckpoints({ disk, logger }: World, path: string): Pr
  * entry's name includes the compacted offset, so it becomes invalid once an older build compacts further.
  */
 const DUE_PREFIX = /^~due@\d+:/;
+/** So is its purge offset. */
+const purgedName = (key: string): string => `~purged:${key}`;
 const NEVER_MS = Number.MAX_SAFE_INTEGER;
 
 export class Checkpoints {
@@ -140,6 +143,22 @@ export class Checkpoints {
     this.#setDue(key, dueMs);
     this.#owed.add(this.#saveCleaned);
     this.#schedule();
+  }
+
+  /** The offset below which the log may lack expired tombstones and markers; 0 if unknown. */
+  purgedTo(key: string): number {
+    return this.#cleaned.get(purgedName(key)) ?? 0;
+  }
+
+  /** Sets the purge offset for the next write of the compacted offsets. */
+  recordPurged(key: string, to: number): void {
+    if (to > 0) this.#cleaned.set(purgedName(key), to);
+    else this.#cleaned.delete(purgedName(key));
+  }
+
+  async savePurged(key: string, to: number): Promise<void> {
+    this.recordPurged(key, to);
+    await this.#saveCleaned.run();
   }
 
   /** Gives a log that may have offset gaps an entry, which is written with the recovery points. */
@@ -235,7 +254,8 @@ export class Checkpoints {
     this.#recoveryPoints.delete(key);
     this.#logStarts.delete(key);
     const hadDeadline = this.#cleaned.delete(this.#dueName(key));
-    const wasCleaned = this.#cleaned.delete(key) || hadDeadline;
+    const wasPurged = this.#cleaned.delete(purgedName(key));
+    const wasCleaned = this.#cleaned.delete(key) || hadDeadline || wasPurged;
     const saves = [this.#saveRecoveryPoints, this.#saveLogStarts, ...(wasCleaned ? [this.#saveCleaned] : [])];
     await Promise.all(saves.map((save) => unlessExhausted(() => save.run())));
   }

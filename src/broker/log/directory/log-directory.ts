@@ -281,6 +281,7 @@ export class LogDirectory {
     if (this.services.diskSpace.isFull) throw new DiskFault("full", directory, "not enough disk space for a new log");
     // A crash during the deletion of an earlier log with this name may have left its offsets behind.
     if ((this.#checkpoints.logStart(key) ?? 0) > 0) await this.#checkpoints.saveLogStart(key, 0);
+    if (this.#checkpoints.purgedTo(key) > 0) await this.#checkpoints.savePurged(key, 0);
     if ((this.#checkpoints.cleanedTo(key) ?? 0) > 0) await this.#checkpoints.saveCleaned(key, 0);
     await this.#checkpoints.saveOwed();
     await createPartitionDirectory(disk, directory, topicId);

@@ -199,6 +199,7 @@ export class LogMove {
     // Sync the rename first: checkpoint entries without a directory would apply to the next log with this name.
     await target.wait(disk.syncDirectory(target.directory.path));
     const cleanedTo = source.services.checkpoints.cleanedTo(log.key);
+    checkpoints.recordPurged(log.key, source.services.checkpoints.purgedTo(log.key));
     checkpoints.recordRecoveryPoint(log.key, source.services.checkpoints.recoveryPoint(log.key) ?? 0);
     await target.wait(
       Promise.all([

@@ -92,6 +92,7 @@ export function fromMessage(response: FetchResponse): FetchReply {
         highWatermark: Number(one.highWatermark),
         records: one.records,
         expiredBelow: one.producersExpiredBelow < 0n ? null : Number(one.producersExpiredBelow),
+        purgedTo: Number(one.purgedTo),
       });
     }
   }

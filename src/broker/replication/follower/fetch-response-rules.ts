@@ -19,6 +19,8 @@ export interface FollowerLog {
    * records, so it must keep the records after a corrupt range.
    */
   readonly isElectable: boolean;
+  /** The purge offset. The log has no record that was deleted by a tombstone which it lacks below this offset. */
+  readonly purgedTo: number;
   /** The largest epoch <= `epoch` and its end offset. Both are -1 if unknown. */
   endOfEpoch(epoch: number): { readonly epoch: number; readonly end: number };
 }
@@ -33,6 +35,8 @@ export interface LeaderReply {
   /** The leader epoch of the first batch. */
   readonly firstEpoch?: number | null;
   readonly highWatermark: number;
+  /** The leader may have removed tombstones and markers below this offset. Sent with records, and not by 0.6.0. */
+  readonly purgedTo?: number;
 }
 
 export type FollowerStep =
@@ -49,6 +53,10 @@ export type FollowerStep =
   | { readonly do: "restart-at-tier" }
   /** Our log is empty and its start lies within the leader's first batch: append that batch, and keep the start. */
   | { readonly do: "start-within-batch" }
+  /** The leader has removed tombstones or markers that this log never received: have the repair replace the log. */
+  | { readonly do: "replace-stale" }
+  /** Our log is empty, and is about to copy the leader's: save its purge offset, then fetch again. */
+  | { readonly do: "adopt-purged"; readonly to: number }
   /** Append any records, then adopt the leader's high watermark and log start offset. */
   | { readonly do: "append" }
   /** Retry later: another broker is the leader, or the leader's or follower's metadata is stale. */
@@ -81,6 +89,8 @@ function stepFor(log: FollowerLog, reply: LeaderReply): FollowerStep {
   const { firstEpoch = null } = reply;
   if (firstEpoch !== null && firstEpoch >= 0 && firstEpoch < log.lastEpoch)
     return { do: "set-aside", from: Math.max(log.start, Math.min(log.end, log.endOfEpoch(firstEpoch).end)) };
+  const purge = reply.first === null || log.isCorrupt ? null : stepForPurge(log, reply.purgedTo ?? 0);
+  if (purge !== null) return purge;
   // DeleteRecords may move the log start offset into a batch, but batches are sent whole (KAFKA-6975).
   // A corrupt log is emptied first, because only then can its repair restore the producer state that this step needs.
   const isEmpty = log.start === log.end && !log.isCorrupt;
@@ -90,6 +100,16 @@ function stepFor(log: FollowerLog, reply: LeaderReply): FollowerStep {
   return log.isCorrupt && (reply.first !== null || reply.highWatermark <= log.end)
     ? { do: "set-aside", from: log.end }
     : { do: "append" };
+}
+
+/**
+ * Tombstones are removed only after every replica has received them, so a log that ends below the leader's purge offset
+ * is either a copy in progress, or has gone back in time, as an old copy of a disk has. It would then keep the deleted
+ * keys, and the open transactions, forever. A copy in progress has the purge offset of its source.
+ */
+function stepForPurge({ start, end, purgedTo: own }: FollowerLog, leaders: number): FollowerStep | null {
+  if (start < end) return Math.max(end, own) < leaders ? { do: "replace-stale" } : null;
+  return own !== leaders && Math.max(own, leaders) > end ? { do: "adopt-purged", to: leaders } : null;
 }
 
 /**

@@ -99,6 +99,15 @@ export function processPartitionReply(
         "corrupt records found: truncated the log at this offset, fetching the records again",
       );
       return replica.exclusively(() => log.truncateTo(toOffset(step.from)));
+    case "replace-stale":
+      world.logger.warn(
+        { ...where, purgedTo: reply.purgedTo },
+        "log is older than the tombstones that the leader has removed: treating it as corrupt, and fetching it again",
+      );
+      // The repair replaces a compacted log as a whole, so its last batch is enough, and the others stay readable.
+      return replica.reportCorruption(replica.rules.compacted ? toOffset(log.end - 1) : log.start);
+    case "adopt-purged":
+      return replica.exclusively(() => log.compaction.adoptPurgedTo(step.to));
     case "start-within-batch":
       if (log.repair.lacksProducers) return "delay"; // the restarted log would count as complete
       followed.delay(world.clock.nowMs()); // backs off in case the append fails
@@ -164,6 +173,10 @@ class OwnLog implements FollowerLog {
 
   get isCorrupt(): boolean {
     return this.replica.hasReportedLoss;
+  }
+
+  get purgedTo(): number {
+    return this.replica.log.compaction.adoptedPurgedTo;
   }
 
   get newestLeaderEpoch(): number {

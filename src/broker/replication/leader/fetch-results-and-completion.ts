@@ -106,6 +106,7 @@ export function fetched(
     logStart: replica === null || (!ok && follower === null) ? -1 : replica.log.visibleStart,
     writtenEnd: ok && follower !== null ? (replica?.log.writtenEnd ?? -1) : -1,
     expiredBelow: ok && follower !== null && bytes > 0 ? (replica?.log.producers.expiredBelow ?? null) : null,
+    purgedTo: ok && follower !== null && bytes > 0 ? (replica?.log.compaction.purgedTo ?? 0) : 0,
     diverging: lookup.diverging,
     currentLeader: lookup.currentLeader,
     aborted: ok ? aborted : null,

@@ -72,7 +72,7 @@ export function fetchBody(
 }
 
 function partitionData(partitionIndex: number, found: FetchedPartition, version: number) {
-  const { aborted, diverging, currentLeader, expiredBelow } = found;
+  const { aborted, diverging, currentLeader, expiredBelow, purgedTo = 0 } = found;
   // Older clients do not recognize this error, and would not retry it.
   const isUnknown = found.error === "KAFKA_STORAGE_ERROR" && version < STORAGE_ERROR_SINCE;
   return {
@@ -86,6 +86,7 @@ function partitionData(partitionIndex: number, found: FetchedPartition, version:
     preferredReadReplica: found.preferred ?? -1,
     records: found.records?.parts ?? [],
     ...(expiredBelow == null ? {} : { producersExpiredBelow: BigInt(expiredBelow) }),
+    ...(purgedTo === 0 ? {} : { purgedTo: BigInt(purgedTo) }),
     ...(diverging === null ? {} : { divergingEpoch: { epoch: diverging.epoch, endOffset: BigInt(diverging.end) } }),
     ...(currentLeader === null
       ? {}

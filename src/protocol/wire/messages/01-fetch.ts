@@ -90,6 +90,7 @@ export const FetchResponse = response({ key: 1, versions: [4, 18], flexibleSince
         epoch: defaults(-1, int32()),
       }))),
       producersExpiredBelow: since(12, tagged(OWN_TAGS, defaults(-1n, int64()))), // Kontiki extension, for followers
+      purgedTo: since(12, tagged(OWN_TAGS + 1, defaults(0n, int64()))), // likewise: tombstones below it may be gone
       abortedTransactions: nullable(array(struct({ // null unless read committed
         producerId: int64(),
         firstOffset: int64(),

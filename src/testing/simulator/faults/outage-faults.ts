@@ -11,7 +11,6 @@ import { stop, strike } from "./node-faults.js";
 
 const ASK_AGAIN_MS = 500;
 const POLL_MS = 100;
-const FASTEST_CLOCK = 1.1;
 /** The time for which a fault may wait until the cluster can tolerate it. */
 const SPARE_MS = 6_000;
 /** The time for a clean shutdown, which may have to do without a quorum. */
@@ -44,15 +43,11 @@ const oldCopy: FaultInjector = {
     const take = (): boolean => {
       const copy = corruption.copyDisk(node.id);
       if (copy === null) return false;
-      const takenMs = stage.sim.nowMs;
       const restore = () => {
         // The shutdowns of an outage commit further entries, which the last nodes to stop may not all have.
         const isAtOnce = stage.word("restart", RESTARTS) !== "stop";
         const withQuorum = isAtOnce && corruption.mayForgetVotes(node.id);
-        outage(stage, () => {
-          if (stage.flag("stale") || !hasMissedTombstones(stage, takenMs))
-            corruption.restoreCopy(node.id, copy, { withQuorum });
-        });
+        outage(stage, () => void corruption.restoreCopy(node.id, copy, { withQuorum }));
       };
       later(stage.number("afterMs", 3_000), () => when(stage, () => corruption.mayCorruptLogs(node.id), restore));
       return true;
@@ -119,12 +114,6 @@ export const OUTAGE_FAULTS = {
 } as const;
 
 const RESTARTS = ["power", "kill", "stop"] as const;
-
-/** A copy that is older than `delete.retention.ms` keeps the keys whose tombstones have expired since. */
-function hasMissedTombstones({ sim, run }: FaultContext, takenMs: number): boolean {
-  const ageMs = sim.effects.has("clock-jumped") ? Infinity : FASTEST_CLOCK * (sim.nowMs - takenMs);
-  return run.plan.topics.some(({ configs }) => Number(configs["delete.retention.ms"] ?? NaN) <= ageMs);
-}
 
 function when(stage: FaultContext, isTolerable: () => boolean, act: () => void): void {
   if (isTolerable()) act();

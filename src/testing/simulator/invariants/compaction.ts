@@ -103,6 +103,18 @@ export const compaction: Invariant = {
   },
 };
 
+/** The offset of the last tombstone or marker that a rewrite removes without a later record of its key, or -1. */
+export function lastPurged(replica: LogReplica, old: readonly SegmentBytes[], fresh: SegmentBytes): number {
+  const left = new Set(recordsIn(fresh).map(({ offset }) => offset));
+  const gone = old
+    .flatMap(recordsIn)
+    .filter(({ offset, deletes, end }) => (deletes || end !== null) && !left.has(offset));
+  if (gone.length === 0) return -1;
+  const newest = newestOf(replica.segments.flatMap(recordsIn));
+  const isReplaced = ({ key, offset }: LoggedRecord) => key !== null && (newest.get(key)?.offset ?? -1) > offset;
+  return gone.findLast((record) => record.end !== null || !isReplaced(record))?.offset ?? -1;
+}
+
 /** Skips torn writes, which recovery keeps until a repair replaces them. They do not count as a replica's damage. */
 function batchesIn({ bytes }: SegmentBytes): readonly StoredBatch[] {
   const batches: StoredBatch[] = [];

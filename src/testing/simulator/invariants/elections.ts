@@ -3,6 +3,7 @@ import type { NodeId } from "../../../platform/base/branded-id-types.js";
 import { NO_DISK_FAULTS } from "../../sim-host/disk-faults.js";
 import { controllerAmong, partitionsOf } from "../find-active-controller.js";
 import type { BatchFact, PartitionBatches } from "../probes/partition-batches.js";
+import { lastPurged } from "./compaction.js";
 import type { Invariant } from "./invariant.js";
 
 /** The time for the reports, a change of the winner's log start offset, and a commit. */
@@ -77,7 +78,7 @@ export const leaderElected: Invariant = {
 export const ownHighWatermarkKept: Invariant = {
   name: "own-high-watermark-kept",
   source: "KIP-101; KIP-966",
-  says: "A replica, even one that returns from an outage, truncates below its own high watermark only to repair its own damage, or after an unclean election, an operator's decision or faults that destroyed every eligible copy.",
+  says: "A replica, even one that returns from an outage, truncates below its own high watermark only to repair its own damage, to replace an old copy that has missed a tombstone or marker, or after an unclean election, an operator's decision or faults that destroyed every eligible copy.",
   watch(run, { brokers, logs, metadata }, violate) {
     /** By node and partition: the last batch that the replica had below its high watermark. */
     const marked = new Map<string, BatchFact>();
@@ -89,6 +90,12 @@ export const ownHighWatermarkKept: Invariant = {
       if (last !== null && (known === undefined || last.last > known.last || !replica.holds(known)))
         marked.set(keyOf(node, replica.facts), last);
     });
+    /** By partition: the last expired tombstone or marker that any replica has removed. */
+    const purged = new Map<string, number>();
+    logs.onCompacted.on(({ replica, old, fresh }) => {
+      const { key } = replica.facts;
+      purged.set(key, Math.max(purged.get(key) ?? -1, lastPurged(replica, old, fresh)));
+    });
     logs.onCut.on(({ replica, facts: gone }) => {
       const { node, facts } = replica;
       const last = marked.get(keyOf(node, facts));
@@ -96,6 +103,7 @@ export const ownHighWatermarkKept: Invariant = {
       // `noTruncationBelowHw` bounds what recovery and repairs discard.
       if (run.cluster.node(node).current?.broker === null || metadata.image.topicById(facts.topicId) === null) return;
       if (replica.damage !== null || (run.isCorrupt(node) && run.hasOldCopy?.(node) !== true)) return;
+      if (run.hasOldCopy?.(node) === true && last.last < (purged.get(facts.key) ?? -1)) return;
       const isLost = run.losses.get(facts.key)?.some(({ from, epoch }) => from <= last.last && last.epoch < epoch);
       if (isLost !== true)
         violate(`node ${node} truncates ${facts.name} to ${replica.end}, but its high watermark was ${last.last + 1}`);

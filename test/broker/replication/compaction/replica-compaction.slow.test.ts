@@ -126,6 +126,43 @@ describe("brokers", () => {
     }
     expect(await keysAt()).toBe(0);
     expect((held(2)?.log.end ?? -1) === held(1)?.log.end).toBe(true);
+    expect(cluster.broker(2).coordination.lost, "an outage is no reason to fetch the log again").toEqual([]);
+  });
+
+  test("replace an old copy of a log that has missed a tombstone, even after the leader has restarted", async () => {
+    cluster.write([{ kind: "feature-level", level: 2 }]);
+    cluster.settings.set("replica.fetch.max.bytes", 200); // the new copy takes several fetches
+    const topicId = compactedTopic({ "delete.retention.ms": "200" });
+    const isInSync = () => cluster.partition(topicId).isr.length === 2;
+    await cluster.until(() => cluster.state(1).role === "leader", "leads");
+    await put(topicId, "gone", "deleted");
+    const { disk } = cluster.broker(2).machine;
+    const copy = disk.image();
+    for (let i = 0; i < 20; i++) await put(topicId, `early${i}`, "kept");
+    await put(topicId, "gone", null);
+    for (let i = 0; i < 60; i++) await put(topicId, `k${i % 3}`, `${i}`);
+    await cluster.until(() => held(1)?.log.compaction.purgedTo === 22, "the tombstone is removed");
+
+    for (const id of [2, 1]) {
+      cluster.kill(id);
+      cluster.fence(id);
+    }
+    disk.restoreCopy(copy, null);
+    await cluster.start(1);
+    cluster.elect(topicId, 1);
+    await cluster.until(() => cluster.state(1).role === "leader", "leads again");
+    const { coordination } = await cluster.start(2);
+    await cluster.until(() => coordination.lost.length > 0 || isInSync(), "the old copy has fetched");
+    cluster.fence(2);
+    cluster.registerAgain(2);
+    await cluster.until(isInSync, "it is in sync again");
+    cluster.elect(topicId, 2);
+    await cluster.until(() => cluster.state(2).role === "leader" && cluster.state(2).highWatermark === 82, "leads");
+    const values = (await cluster.consume(2, topicId)).map((one) => one.trim());
+    expect(values).not.toContain("deleted");
+    expect(values.filter((one) => one === "kept")).toHaveLength(20);
+    expect(coordination.lost).toHaveLength(1);
+    expect(held(2)?.log.compaction.purgedTo, "the new leader recognizes old copies too").toBe(22);
   });
 
   test("remove the tombstones of an idle log", async () => {
