@@ -17,6 +17,8 @@ export class MetadataCache {
   readonly metadata = new ClusterMetadata();
   readonly #links = new Map<string, Promise<BrokerLink | null>>();
   readonly #open = new Set<BrokerLink>();
+  /** Like a real client, a refresh avoids the nodes that have just timed out. */
+  readonly #timedOut = new Set<number>();
   #refreshing: Promise<void> | null = null;
   #refreshedMs = -Infinity;
   /** Called when leaders may have changed. */
@@ -112,10 +114,15 @@ export class MetadataCache {
     const { world, draws } = this.body;
     const waitMs = this.#refreshedMs + REFRESH_MIN_MS - world.clock.nowMs();
     if (waitMs > 0) await world.clock.sleep(waitMs + draws.between(0, 40));
-    const node = draws.pick(this.body.context.nodes);
+    const { nodes } = this.body.context;
+    if (this.#timedOut.size >= nodes.length) this.#timedOut.clear();
+    const node = draws.pick(nodes.filter((one) => !this.#timedOut.has(one)));
+    const begunMs = world.clock.nowMs();
     const link = await this.live(node);
     this.#refreshedMs = world.clock.nowMs();
-    if (link !== null && this.wanted.length > 0) await this.ask(link, this.wanted);
+    const hasFailed = link === null || (this.wanted.length > 0 && !(await this.ask(link, this.wanted)));
+    if (hasFailed && world.clock.nowMs() - begunMs >= DIAL_MS) this.#timedOut.add(node);
+    else this.#timedOut.clear();
   }
 
   /** Sends a Metadata request. @returns whether a response arrived */
