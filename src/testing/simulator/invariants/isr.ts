@@ -165,7 +165,8 @@ export const laggardsLeave: Invariant = {
 
 /**
  * A replica leaves the ISR and the ELR if it reports a new disk or a loss that an injected fault explains, with the
- * registration that reveals an old copy, or when the operator gives up its lost disk.
+ * registration that reveals an old copy, or when the operator gives up its lost disk. A broker that shut down before it
+ * learned of its registration cannot be distinguished from an old copy, and Kafka does not trust its logs either.
  */
 export const minIsr: Invariant = {
   name: "min-isr",
@@ -185,6 +186,7 @@ export const minIsr: Invariant = {
         (run.hasOldCopy?.(id) === true && controllers.isRegisteringOlderCopy(image.broker(id)));
       const isExcused = (id: NodeId) =>
         (hasReported(id) && injected.explainsLoss(id, topic, before)) ||
+        (controllers.hasMissedRegistration(image.broker(id)) && controllers.isRegisteringOlderCopy(image.broker(id))) ||
         (run.isCorrupt(id) && giveUpStepOf(run, row) === "assignment");
       if (!had.every((id) => has.includes(id) || isExcused(id)))
         violate(

@@ -92,9 +92,14 @@ export class ControllerProbe {
   readonly #lost = new Set<string>();
   /** Broker → its incarnations, oldest first → the broker epochs of the clean shutdowns that they have reported. */
   readonly #shutdownEpochs = new Map<number, Map<string, readonly bigint[]>>();
+  /** The incarnations that have sent a heartbeat after their registration, and therefore know their broker epoch. */
+  readonly #knowEpoch = new Set<string | undefined>();
 
   constructor() {
-    this.onHeartbeat.on(({ from, yields }) => void this.yielding[yields === true ? "add" : "delete"](from));
+    this.onHeartbeat.on(({ from, yields }) => {
+      this.yielding[yields === true ? "add" : "delete"](from);
+      if (!this.registering.has(from)) this.#knowEpoch.add([...(this.#shutdownEpochs.get(from)?.keys() ?? [])].at(-1));
+    });
     this.onRegister.on(({ from, ask }) => {
       const disk = ask.directories.join();
       if ((this.#disks.get(from) ?? disk) !== disk) this.renewed.add(from);
@@ -117,6 +122,11 @@ export class ControllerProbe {
     const asked = [...(this.#shutdownEpochs.get(broker.id) ?? [])];
     const later = asked.slice(asked.findIndex(([incarnation]) => incarnation === broker.incarnation) + 1);
     return later.some(([, epochs]) => epochs.some((epoch) => epoch < broker.epoch));
+  }
+
+  /** Whether the registered incarnation may not know its epoch. Its clean shutdown then looks like an older copy. */
+  hasMissedRegistration(broker: BrokerImage | null): boolean {
+    return broker !== null && !this.#knowEpoch.has(broker.incarnation);
   }
 
   sent(from: number, to: number, method: string, bytes: Uint8Array): void {

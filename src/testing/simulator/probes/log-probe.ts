@@ -236,5 +236,17 @@ function withDestroyed(replica: LogReplica, from: number, end: number): readonly
     const fact = base >= from && base < end ? replica.facts.of(base, epoch) : null;
     if (fact !== null && batches.every((one) => one.last < base || one.base > last)) batches.push(fact);
   }
-  return batches.sort((a, b) => a.base - b.base);
+  batches.sort((a, b) => a.base - b.base);
+  return batches.flatMap((fact, i) => [...hiddenBefore(replica, (batches[i - 1]?.last ?? from - 1) + 1, fact), fact]);
+}
+
+/**
+ * The probe stops reading a segment at a flipped bit that the broker has not noticed yet. A log that has `next` also
+ * has the earlier batches of that epoch, which the probe may know from a follower.
+ */
+function* hiddenBefore({ facts }: LogReplica, from: number, next: BatchFact): Iterable<BatchFact> {
+  for (let base = from; base < next.base; base++) {
+    const fact = facts.of(base, next.epoch);
+    if (fact !== null) yield fact;
+  }
 }

@@ -144,11 +144,18 @@ describe("the operator's give-up", () => {
 
 describe("an old copy of broker 3's disk", () => {
   /** The ISR is 1 and 3, and broker 3 asks to register with a clean shutdown that is `age` epochs old. */
-  function restored(age: bigint): Cluster {
+  function restored(age: bigint, knewEpoch = true): Cluster {
     const cluster = new Cluster(minIsr);
     cluster.apply(changed({ isr: [1, 3], leader: 1, at: 1 }));
     Object.assign(cluster.run, { hasOldCopy: (node: number) => node === 3 });
     cluster.sim.tookEffect("old-copy-restored", "n3");
+    const { controllers } = cluster.probes;
+    if (knewEpoch) {
+      const { incarnation } = cluster.probes.metadata.image.broker(nodeId(3)) ?? registrationOf(3, 0);
+      const first = { ...registrationOf(3, 0), incarnation, nodeId: nodeId(3), clusterId: "", lost: [] };
+      controllers.onRegister.emit({ from: 3, ask: { ...first, cleanShutdown: false, previousBrokerEpoch: -1n } });
+      controllers.onHeartbeat.emit({ from: 3, applied: 0n, ends: [], stopping: false, yields: false });
+    }
     const previousBrokerEpoch = cluster.epochOf(3) - age;
     const cleanShutdowns = [{ directory: uuid(id(3)), epoch: previousBrokerEpoch }];
     const ask = { ...registrationOf(3, 1), nodeId: nodeId(3), clusterId: "", lost: [], cleanShutdown: true };
@@ -174,6 +181,12 @@ describe("an old copy of broker 3's disk", () => {
     const cluster = restored(1n);
     Object.assign(cluster.run, { hasOldCopy: () => false });
     expect(cluster.apply(only(1))).toEqual(violation("go from 1, 3 to 1"));
+  });
+
+  test("cannot be distinguished from a broker that shut down before it learned of its registration", () => {
+    const cluster = restored(1n, false);
+    Object.assign(cluster.run, { hasOldCopy: () => false });
+    expect(cluster.apply(only(1))).toEqual([]);
   });
 });
 
