@@ -103,14 +103,15 @@ export const compaction: Invariant = {
   },
 };
 
-/** The offset of the last tombstone or marker that a rewrite removes without a later record of its key, or -1. */
-export function lastPurged(replica: LogReplica, old: readonly SegmentBytes[], fresh: SegmentBytes): number {
+/**
+ * The offset of the last tombstone or marker that a rewrite removes without seeing a later record of its key, or -1.
+ * The broker does not search the rest of the log for one.
+ */
+export function lastPurged(old: readonly SegmentBytes[], fresh: SegmentBytes): number {
   const left = new Set(recordsIn(fresh).map(({ offset }) => offset));
-  const gone = old
-    .flatMap(recordsIn)
-    .filter(({ offset, deletes, end }) => (deletes || end !== null) && !left.has(offset));
-  if (gone.length === 0) return -1;
-  const newest = newestOf(replica.segments.flatMap(recordsIn));
+  const records = old.flatMap(recordsIn);
+  const gone = records.filter(({ offset, deletes, end }) => (deletes || end !== null) && !left.has(offset));
+  const newest = newestOf(records);
   const isReplaced = ({ key, offset }: LoggedRecord) => key !== null && (newest.get(key)?.offset ?? -1) > offset;
   return gone.findLast((record) => record.end !== null || !isReplaced(record))?.offset ?? -1;
 }

@@ -94,7 +94,7 @@ export const ownHighWatermarkKept: Invariant = {
     const purged = new Map<string, number>();
     logs.onCompacted.on(({ replica, old, fresh }) => {
       const { key } = replica.facts;
-      purged.set(key, Math.max(purged.get(key) ?? -1, lastPurged(replica, old, fresh)));
+      purged.set(key, Math.max(purged.get(key) ?? -1, lastPurged(old, fresh)));
     });
     logs.onCut.on(({ replica, facts: gone }) => {
       const { node, facts } = replica;
