@@ -298,8 +298,11 @@ export async function startBroker(
     () => replicas.pressure.warnOfStoredDefault(),
     () => world.own(forgetCrash(directories), "removing the record of a crash"),
   ];
+  let shutdowns = cleanShutdowns(directories);
   coordination.onSession((state) => {
     world.logger.info({ state }, "session");
+    // A late request of an earlier process can replace this registration. The next must not look like an old copy.
+    if (state === "fenced" || state === "active") shutdowns = [];
     if (state !== "active") return;
     for (const callback of ready) callback();
     ready = [];
@@ -324,7 +327,9 @@ export async function startBroker(
     ...(config.exposure?.isRejected === true ? { exposed: config.exposure.why } : {}),
     // Epoch 0 admits a broker that was excluded from a takeover. Without logs, it has no conflicting records.
     previousBrokerEpoch: directories.recovery.found === 0 ? 0n : (directories.online[0]?.previousBrokerEpoch ?? -1n),
-    cleanShutdowns: cleanShutdowns(directories),
+    get cleanShutdowns() {
+      return shutdowns;
+    },
     cleanShutdown: wasClean(),
     get crash() {
       return crashReport(directories);
