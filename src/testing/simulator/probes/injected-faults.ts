@@ -124,6 +124,8 @@ export class InjectedFaults {
     // A leader hands over if it has no space to fetch them again.
     if (this.deletedUnsavedBelow(node, partition) > 0) return this.#grant("lost-records", node, true);
     if (this.#hasFailedInMove(node, topic, partition)) return this.#grant("lost-records", node, true);
+    // A log directory that failed may have been remounted, which drops the unsynced records of a non-durable topic.
+    if (facts.nonDurable && this.#had(node, IO_ERRORS)) return this.#grant("lost-records", node, true);
     // A power loss can keep a later unsynced batch and drop an earlier one, which looks like corruption.
     if (this.#had(node, ["page-lost"]) && this.#torn.get(facts)?.has(node) === true)
       return this.#grant("torn-write", node, true);
