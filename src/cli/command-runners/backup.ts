@@ -1,10 +1,11 @@
 /** Runs the backup commands: opens the backup store, connects to the cluster, and prints the results. */
 import type { HostWorld } from "../../platform/host/create-real-world.js";
+import { standardInput } from "../../platform/host/terminal/stdin-type-detection.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { type ClusterOptions, inWorld, show, withCluster } from "../run-cluster-command.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { confirmationOnTerminal } from "../output/confirm.js";
+import { confirmation } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import type { CommandResult } from "../../tools/common/command-result.js";
 import { type Line, Throttle } from "../../tools/backup/throttle.js";
@@ -64,8 +65,9 @@ export const runList = (given: From) => offline(given, listBackups);
 
 export const runPrune = (given: From & PruneOptions) =>
   offline(given, async (store, world) => {
-    if (given.removeCluster !== undefined && given.dryRun !== true)
-      await confirmRemoval(store, given.removeCluster, confirmationOnTerminal(given.yes), given);
+    // A script is not made to pass --yes, which would also let it remove the backups of a cluster that is in use.
+    if (given.removeCluster !== undefined && given.dryRun !== true && standardInput().kind === "typed")
+      await confirmRemoval(store, given.removeCluster, confirmation(given.yes), given);
     return prune(store, world, given);
   });
 

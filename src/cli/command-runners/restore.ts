@@ -5,7 +5,7 @@ import { environment, onStopSignal } from "../../platform/host/process/args-env-
 import { aimedAt } from "../../tools/common/suggested-commands.js";
 import type { ClusterOptions } from "../run-cluster-command.js";
 import { timeText, type Moment } from "../../platform/format/times.js";
-import { confirmationOnTerminal } from "../output/confirm.js";
+import { confirmation } from "../output/confirm.js";
 import { type From, online } from "./backup.js";
 import type { Store } from "../../tools/backup/store/store.js";
 import { optionWords, storeWords } from "../../tools/backup/restore/suggested-commands.js";
@@ -25,7 +25,7 @@ export function runRestore(given: Given) {
     onStopSignal(() => (isStopped = true));
     const user = {
       locationArguments: locationArgumentsOf(store, given),
-      ask: confirmationOnTerminal(given.yes),
+      ask: confirmation(given.yes),
       isStopped: () => isStopped,
     };
     return restore(client, store, { ...given, untilMs, ...user }, line);

@@ -35,10 +35,7 @@ export function restoreCommand(program: Command): void {
       "--standby",
       "Update a cold standby cluster: stop before open transactions, and delete the records, users and ACLs that were deleted in the source",
     )
-    .option(
-      "--replace",
-      "Delete existing topics whose records differ from the backup; asks for confirmation on a terminal",
-    )
+    .option("--replace", "Delete existing topics whose records differ from the backup; requires confirmation or --yes")
     .option(
       "--delete-schemas",
       "Allow --replace to delete schemas from the _schemas topic that the backup may not contain",

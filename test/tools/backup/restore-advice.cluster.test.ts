@@ -60,9 +60,11 @@ test("--replace counts what it would delete, and declining changes nothing", asy
   expect(await valuesOf(source, "payments")).toEqual(["old"]);
 });
 
-test("a script gets no confirmation prompt", async () => {
+test("without a terminal, --replace deletes nothing unless --yes is given", async () => {
   const { source, command } = await afterMistake();
-  expect((await started(`${command} --replace`).ended).code).toBe(0);
+  expect(await started(`${command} --replace`).ended).toEqual({ code: 1, said: expect.stringContaining("add --yes") });
+  expect(await valuesOf(source, "payments")).toEqual(["old", "new"]);
+  expect((await started(`${command} --replace --yes`).ended).code).toBe(0);
   expect(await valuesOf(source, "payments")).toEqual(["old"]);
 });
 
