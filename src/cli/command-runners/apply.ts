@@ -1,6 +1,7 @@
 /** Runs `kontiki apply`, prints its report, and sets the exit code. */
 import { NoQuorum } from "../../tools/voters/await-quorum-leader.js";
 import { counted } from "../../platform/base/plurals.js";
+import { someNames } from "../../platform/format/lists.js";
 import { type ClusterFile, problemsText } from "../../tools/cluster-file/cluster-file.js";
 import { FILE_MAX_BYTES, loadClusterFiles, type LoadedFile } from "../../tools/cluster-file/load.js";
 import { onOutputClosed, pause, print, uptimeMs } from "../../platform/host/process/args-env-stdio.js";
@@ -18,7 +19,7 @@ import { confirmation } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import { note, printLine } from "../output/stderr-messages.js";
 import { applyFile, type ApplyOptions, type Report } from "../../tools/apply/apply.js";
-import { changesTable } from "../../tools/apply/format-planned-changes.js";
+import { changesTable, subjectOf } from "../../tools/apply/format-planned-changes.js";
 
 const RETRY_MS = 1_000;
 const NOTHING = "nothing was changed";
@@ -31,6 +32,7 @@ export interface ApplyGiven
       ApplyOptions,
       | "dryRun"
       | "deleteTopics"
+      | "pruneAccess"
       | "deleteRecords"
       | "deleteSchemas"
       | "setPasswords"
@@ -71,11 +73,13 @@ export async function runApply(given: ApplyGiven): Promise<void> {
     ? { ...empty("refused"), problems: loaded.problems, notes: loaded.notes }
     : await reportOf(loaded, given, onPlan);
 
-  const { outcome, changes, problems } = report;
+  const { outcome, changes, undeclared, problems } = report;
   if (given.json !== true && !isPlanShown && changes.length > 0) print(`${changesTable(changes)}\n\n`);
+  if (given.json !== true && given.check === true && undeclared.length > 0)
+    print(`Not declared in ${loaded.path}:\n${changesTable(undeclared)}\n\n`);
   showNotes(report.notes);
   if (problems.length > 0) printLine(problemsText(loaded.path, problems));
-  const isFailure = problems.length > 0 || (given.check === true && outcome === "planned");
+  const isFailure = problems.length > 0 || (given.check === true && (outcome === "planned" || undeclared.length > 0));
   const data = { file: loaded.path, files: loaded.files, ...report };
   await show(given, { text: summaryOf(loaded.path, report), data, exitCode: isWrong ? USAGE : isFailure ? 1 : 0 });
 }
@@ -88,7 +92,13 @@ function withoutPendingUsers(file: ClusterFile): ClusterFile {
   return { ...file, users: file.users.filter((user) => !pending.includes(user)) };
 }
 
-const empty = (outcome: Report["outcome"]): Report => ({ outcome, changes: [], problems: [], notes: [] });
+const empty = (outcome: Report["outcome"]): Report => ({
+  outcome,
+  changes: [],
+  undeclared: [],
+  problems: [],
+  notes: [],
+});
 
 async function reportOf(
   loaded: LoadedFile,
@@ -148,7 +158,15 @@ async function waitForBrokers(given: ApplyGiven, count: number): Promise<void> {
   }
 }
 
-export function summaryOf(path: string, { outcome, changes }: Report): string {
+export function summaryOf(path: string, report: Report): string {
+  const { outcome, undeclared } = report;
+  if (undeclared.length === 0) return outcomeText(path, report);
+  const names = someNames([...new Set(undeclared.map(subjectOf))]);
+  const drift = `the cluster has access that ${path} does not declare: ${names}\n  declare it, or remove it with --prune-access`;
+  return outcome === "unchanged" ? `${NOTHING}, but ${drift}` : `${outcomeText(path, report)}\n${drift}`;
+}
+
+function outcomeText(path: string, { outcome, changes }: Report): string {
   const all = counted(changes.length, "change");
   switch (outcome) {
     case "unchanged":

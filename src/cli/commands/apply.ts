@@ -11,13 +11,17 @@ export function applyCommands(program: Command): void {
     .command("apply")
     .summary("Apply a declarative configuration to a cluster")
     .description(
-      "Create and update the topics, groups, users, ACLs, quotas, schemas and settings declared in YAML or JSON files. Strimzi KafkaTopic and KafkaUser resources are also accepted. Resources that the files do not declare are left unchanged. All changes are validated before any is applied.",
+      "Create and update the topics, groups, users, ACLs, quotas, schemas and settings declared in YAML or JSON files. Strimzi KafkaTopic and KafkaUser resources are also accepted. Undeclared users, ACLs and quotas are reported, and nothing is deleted without an option. All changes are validated before any is applied.",
     )
     .requiredOption("-f, --file <path...>", "Files or directories to apply; - is standard input")
     .option("-R, --recursive", "Read directories recursively")
     .option("--dry-run", "Show the changes without applying them")
-    .option("--check", "Like --dry-run, but exit with 1 if the cluster differs from the files")
+    .option("--check", "Like --dry-run, but exit with 1 if the cluster differs from the files or has undeclared access")
     .option("--delete-topics", "After confirmation, delete undeclared topics, except topics whose names begin with _")
+    .option(
+      "--prune-access",
+      "After confirmation, delete undeclared users, ACLs and quotas, if the files have that section",
+    )
     .option("--reset-settings", "Remove undeclared settings from the declared topics and groups")
     .option("--yes", "Do not ask for confirmation")
     .option("--delete-records", "Allow a retention or cleanup policy change that immediately deletes records")

@@ -21,7 +21,8 @@ import {
 import { changesDefaultRetention, risksOf } from "../cluster-file/topics-risking-data-loss.js";
 import type { LoadedFile } from "../cluster-file/load.js";
 import { located } from "../cluster-file/source-locations.js";
-import { type Change, passwordAdvice, planChanges } from "../cluster-file/plan-cluster-changes.js";
+import { type Change, passwordAdvice, type Plan, planChanges } from "../cluster-file/plan-cluster-changes.js";
+import { declares, isRevocation, undeclaredAccess } from "../cluster-file/undeclared-access.js";
 import { undeclaredSettingsNotes, withSettingsReset } from "../cluster-file/undeclared-settings.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { lossTable } from "../common/topic-deletion-record-counts.js";
@@ -32,6 +33,7 @@ import type { ReassignOptions } from "../reassign/reassign.js";
 import { executePlan, type Status, validate } from "./execute-plan.js";
 import { type Interest, observe, type Observed } from "./read-cluster-state.js";
 import { compareHashes, comparePasswords } from "./compare-credentials.js";
+import { checkLockout } from "./lockout-checks.js";
 import { lossesOf, misspellings, schemaLossOf, splitKeyWarnings, withRecordCounts } from "./records-at-risk.js";
 import type { SchemaChanges } from "./apply-and-export-schemas.js";
 
@@ -42,6 +44,8 @@ const DEAD_LETTERS = "errors.deadletterqueue";
 export interface ApplyOptions extends ReassignOptions, SchemaConsent {
   readonly dryRun?: boolean;
   readonly deleteTopics?: boolean;
+  /** Removes the users, ACLs and quotas that the file does not declare. */
+  readonly pruneAccess?: boolean;
   readonly deleteRecords?: boolean;
   readonly setPasswords?: boolean;
   /** Resets settings that the file omits to their defaults. */
@@ -52,7 +56,7 @@ export interface ApplyOptions extends ReassignOptions, SchemaConsent {
   readonly plannedBrokers?: number;
   /** Defaults to the cluster's built-in registry. */
   readonly schemaRegistry?: RegistryClient;
-  /** Asks the user to confirm topic deletions. If omitted, a plan that deletes topics is rejected. */
+  /** Asks the user to confirm deletions. If omitted, a plan that deletes topics or access is rejected. */
   readonly ask?: Ask;
   /** Called before the first change. */
   readonly onPlan?: (changes: readonly Change[], notes: readonly string[]) => void;
@@ -63,6 +67,8 @@ export interface Report {
   /** "refused": nothing was changed. "failed": each change's `status` shows whether it was applied. */
   readonly outcome: "unchanged" | "planned" | "applied" | "refused" | "failed";
   readonly changes: readonly (Change & { readonly status: Status; readonly file?: string })[];
+  /** The users, ACLs and quotas that the file does not declare and that remain, as the changes that remove them. */
+  readonly undeclared: readonly Change[];
   readonly problems: readonly Problem[];
   readonly notes: readonly string[];
 }
@@ -80,14 +86,14 @@ export async function applyFile(client: KafkaClient, loaded: LoadedFile, options
 function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
   return withClusterClient(client, async (cluster): Promise<Report> => {
     const secrets = { passwords: loaded.passwords, hashes: loaded.file.users.flatMap(hashesOf) };
-    const { file, deleted, topicIds, ...plan } = await checkedPlan(cluster, loaded, options);
+    const { file, deleted, topicIds, undeclared, ...plan } = await checkedPlan(cluster, loaded, options);
     const schemas = await schemaChanges(cluster, loaded, options);
     const changes = [...schemas.changes, ...plan.changes];
     const problems = [...plan.problems, ...schemas.problems];
     const notes = [...plan.notes, ...schemas.notes];
     const unapplied = (outcome: Report["outcome"], why: readonly Problem[] = problems): Report => {
       const status = outcome === "refused" ? "skipped" : "planned";
-      return { outcome, changes: changes.map((one) => ({ ...one, status })), problems: why, notes };
+      return { outcome, changes: changes.map((one) => ({ ...one, status })), undeclared, problems: why, notes };
     };
     if (problems.length > 0) return unapplied("refused");
     if (changes.length === 0) return unapplied("unchanged");
@@ -99,6 +105,10 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
       return unapplied("refused", [
         { line: null, message: `deleting ${counted(deleted.length, "topic")} was not confirmed` },
       ]);
+    const revocations = counted(changes.filter(isRevocation).length, "deletion");
+    const prompt = `The plan has ${revocations} of users, ACLs or quotas that are not in ${loaded.path}.`;
+    if (changes.some(isRevocation) && (await options.ask?.(prompt)) !== true)
+      return unapplied("refused", [{ line: null, message: "deleting undeclared access was not confirmed" }]);
 
     // Register schemas first, so that a topic that requires a schema has one from the start. The exception is a plan
     // that creates `_schemas`, because registering a schema would auto-create that topic.
@@ -116,6 +126,7 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
         ...one,
         status: done.statuses.get(one) ?? "skipped",
       })),
+      undeclared,
       problems: done.problems,
       notes: isShown
         ? notes
@@ -153,7 +164,7 @@ async function schemaChanges(
 
 async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: ApplyOptions) {
   const { passwords } = loaded;
-  const { deleteTopics = false, deleteRecords = false, setPasswords = false, plannedBrokers = null } = options;
+  const { pruneAccess = false, deleteRecords = false, setPasswords = false, plannedBrokers = null } = options;
   const named = new Set(loaded.file.topics.map(({ name }) => name));
   const interest = { ...interestOf(loaded.file), readableConfigsOf: (topic: string) => named.has(topic) };
   const configsOf = (topic: string) =>
@@ -168,7 +179,8 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
         ...(await compareHashes(cluster.first, hashes, state.users)),
       ]);
   const usersWith = (match: string) => [...matches.keys()].filter((user) => matches.get(user) === match);
-  const plan = planChanges(file, state, { deleteTopics, stalePasswords: new Set(usersWith("stale")) });
+  const plan = planFor(file, state, options, usersWith("stale"));
+  const lockout = await checkLockout(cluster.first, plan.changes, state.acls);
   const { changes, deleted } = await withRecordCounts(cluster, plan.changes);
   const doomed = new Set(deleted.map(({ topic }) => topic));
   const schemaLoss = await schemaLossOf(cluster, file, state);
@@ -179,6 +191,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const problems: readonly Problem[] = [
     ...unreadProblems(loaded, options),
     ...plan.rejections,
+    ...lockout.problems,
     ...(takesHashes(cluster.first) ? [] : hashProblems(file, changes)),
     ...(deleteRecords ? [] : losses).map(({ line, message }) => ({
       line,
@@ -203,13 +216,21 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const notes = [
     ...loaded.notes,
     ...undeclaredSettingsNotes(file, state),
+    ...lockout.notes,
     ...(await misspellings(cluster, file, deleted)),
     ...(deleteRecords ? losses.map(({ message }) => message) : []),
     ...(schemaLoss !== null && options.deleteSchemas === true ? [schemaLoss.message] : []),
     ...(await splitKeyWarnings(cluster, growing)),
     ...notesOf(file, state, usersWith("unknown")),
   ];
-  return { file, changes, deleted, topicIds: state.topicIds, problems, notes };
+  const undeclared = pruneAccess ? [] : undeclaredAccess(file, state);
+  return { file, changes, deleted, undeclared, topicIds: state.topicIds, problems, notes };
+}
+
+function planFor(file: ClusterFile, state: Observed, options: ApplyOptions, stale: readonly string[]): Plan {
+  const { deleteTopics = false, pruneAccess = false } = options;
+  const plan = planChanges(file, state, { deleteTopics, stalePasswords: new Set(stale) });
+  return pruneAccess ? { ...plan, changes: [...plan.changes, ...undeclaredAccess(file, state)] } : plan;
 }
 
 /** Returns errors for users defined by password hashes. Called only for clusters other than Kontiki. */
@@ -224,9 +245,14 @@ function hashProblems({ users }: ClusterFile, changes: readonly Change[]): reado
 }
 
 /** Options that remove everything the files do not list are rejected if any input file was skipped. */
-function unreadProblems({ unread }: LoadedFile, { deleteTopics, resetSettings }: ApplyOptions): readonly Problem[] {
-  const option = deleteTopics === true ? "--delete-topics" : resetSettings === true ? "--reset-settings" : null;
-  if (option === null || unread.length === 0) return [];
+function unreadProblems({ unread }: LoadedFile, options: ApplyOptions): readonly Problem[] {
+  const given = {
+    "--delete-topics": options.deleteTopics,
+    "--prune-access": options.pruneAccess,
+    "--reset-settings": options.resetSettings,
+  };
+  const [option] = Object.entries(given).find(([, isGiven]) => isGiven === true) ?? [];
+  if (option === undefined || unread.length === 0) return [];
   const message = `${option} removes anything that the files do not list, but ${someNames(unread)} ${unread.length === 1 ? "was" : "were"} not read: pass only the files to apply to -f, such as DIR/*.yaml`;
   return [{ line: null, message }];
 }
@@ -236,9 +262,9 @@ function interestOf(file: ClusterFile): Interest {
   return {
     configsOf: changesDefaultRetention(file) ? () => true : (name) => configured.has(name),
     groups: file.groups.map(({ name }) => name),
-    users: file.users.length > 0,
-    acls: file.acls.length > 0,
-    quotas: file.quotas.length > 0,
+    users: declares(file, "users"),
+    acls: declares(file, "acls"),
+    quotas: declares(file, "quotas"),
     settings: file.settings.length > 0,
   };
 }
@@ -299,13 +325,8 @@ function deadLetterNotes({ name: group, config }: WantedGroup, file: ClusterFile
 }
 
 /** Waits until the changes are visible, so that subsequent commands and clients see them. Returns false on timeout. */
-async function settled(
-  client: KafkaClient,
-  file: ClusterFile,
-  { deleteTopics = false }: ApplyOptions,
-): Promise<boolean> {
-  const replan = async () =>
-    planChanges(file, await observe(client, interestOf(file)), { deleteTopics, stalePasswords: new Set() });
-  const isEmpty = ({ changes, rejections }: ReturnType<typeof planChanges>) => changes.length + rejections.length === 0;
+async function settled(client: KafkaClient, file: ClusterFile, options: ApplyOptions): Promise<boolean> {
+  const replan = async () => planFor(file, await observe(client, interestOf(file)), options, []);
+  const isEmpty = ({ changes, rejections }: Plan) => changes.length + rejections.length === 0;
   return (await readBack(client.connectOptions.clock, SETTLING, replan, isEmpty)).isConfirmed;
 }

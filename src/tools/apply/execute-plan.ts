@@ -38,8 +38,16 @@ const APIS: { readonly [kind in Change["kind"]]?: keyof typeof API_PERMISSIONS }
   "add-partitions": "CreatePartitions",
   "delete-topic": "DeleteTopics",
   "set-quota": "AlterClientQuotas",
+  "remove-quota": "AlterClientQuotas",
 };
-const NEED_ALTER: readonly Change["kind"][] = ["add-acl", "create-user", "set-password", "add-replicas"];
+const NEED_ALTER: readonly Change["kind"][] = [
+  "add-acl",
+  "remove-acl",
+  "create-user",
+  "set-password",
+  "delete-user",
+  "add-replicas",
+];
 
 interface Circumstances {
   /** `up` is the number of live brokers. `planned` is the broker count after a pending upgrade, if any. */
@@ -154,8 +162,9 @@ async function sendWithRetries(cluster: ClusterClient, batch: readonly Change[],
 
 function problemOf(cluster: ClusterClient, change: Change, result: Result): Problem {
   const api = APIS[change.kind];
-  const right =
-    api === undefined
+  const right = NEED_ALTER.includes(change.kind)
+    ? permissionOn(cluster, "cluster", "alter")
+    : api === undefined
       ? permissionOn(cluster, { group: change.name }, "alter-configs")
       : permissionFor(cluster, api, change.name);
   return { line: change.line, message: rejectionOf(subjectOf(change), result, right).message };

@@ -21,6 +21,9 @@ const VERBS: { readonly [kind in Change["kind"]]: string } = {
   "set-password": "change",
   "add-acl": "create",
   "set-quota": "set",
+  "delete-user": "DELETE",
+  "remove-acl": "DELETE",
+  "remove-quota": "DELETE",
   "add-schema": "add",
   "configure-subject": "change",
 };
@@ -29,14 +32,14 @@ export function subjectOf({ kind, name }: Change): string {
   if (kind === "configure-cluster") return "settings";
   if (kind === "configure-group") return `group ${name}`;
   if (kind === "add-schema" || kind === "configure-subject") return `subject ${name}`;
-  if (kind === "create-user" || kind === "set-password") return `user ${name}`;
-  return `${kind === "add-acl" ? "ACL of" : kind === "set-quota" ? "quota of" : "topic"} ${name}`;
+  if (kind === "create-user" || kind === "set-password" || kind === "delete-user") return `user ${name}`;
+  return `${kind.endsWith("-acl") ? "ACL of" : kind.endsWith("-quota") ? "quota of" : "topic"} ${name}`;
 }
 
 /** ACLs that differ only in their operation share a row. @param statusOf adds a status column */
 export function changesTable(changes: readonly Change[], statusOf?: (change: Change) => string): string {
   const lines = groupBy(changes, (one) =>
-    one.kind === "add-acl" ? `${statusOf?.(one)} ${aclKey({ ...one.acl, operation: "all" })}` : one,
+    "acl" in one ? `${statusOf?.(one)} ${one.kind} ${aclKey({ ...one.acl, operation: "all" })}` : one,
   );
   const rows = [...lines.values()].flatMap((same) =>
     same
@@ -60,6 +63,7 @@ function detailsOf(change: Change, same: readonly Change[]): string {
     case "configure-subject":
       return differencesText(change.config);
     case "set-quota":
+    case "remove-quota":
       return differencesText(change.values);
     case "add-schema":
       return `${TYPE_NAMES[change.type]}, ${change.latest === null ? "first version" : `after version ${change.latest}`}`;
@@ -73,10 +77,12 @@ function detailsOf(change: Change, same: readonly Change[]): string {
     }
     case "create-user":
     case "set-password":
+    case "delete-user":
       return `password for ${change.credentials.map(({ mechanism }) => mechanism).join(" and ")}`;
-    case "add-acl": {
+    case "add-acl":
+    case "remove-acl": {
       const { acl } = change;
-      const operations = same.flatMap((one) => (one.kind === "add-acl" ? [one.acl.operation] : [])).join(", ");
+      const operations = same.flatMap((one) => ("acl" in one ? [one.acl.operation] : [])).join(", ");
       return `${acl.permission} ${operations} on ${resourceWords(acl)}${acl.host === "*" ? "" : ` from ${acl.host}`}`;
     }
   }

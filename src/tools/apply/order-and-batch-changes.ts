@@ -14,6 +14,7 @@ const USUAL_PARTITIONS = 12;
  * - A topic's retention override is set before the cluster default is lowered, and removed after the default is raised.
  *   No topic temporarily retains less than under both the old and the new configuration.
  * - DENY ACLs are added before ALLOW ACLs, and before their users are created.
+ * - DENY ACLs are removed after ALLOW ACLs, and after their users. Removals follow the steps that may need the ACL.
  * - Topics are deleted only after all preceding steps have succeeded.
  */
 const ORDER = [
@@ -27,16 +28,18 @@ const ORDER = [
     "set-quota",
     "add-acl",
   ],
-  ...["create-user", "set-password", "delete-topic", "add-replicas", "own-password"],
+  ...["create-user", "set-password", "delete-topic", "delete-user", "remove-quota", "remove-acl"],
+  ...["add-replicas", "own-password"],
 ] as const;
 
 /**
  * @param ownUser the user running the command, whose password changes last because reassignments open new connections
  */
 export function batchesOf(changes: readonly Change[], ownUser: string | null): readonly (readonly Change[])[] {
-  const denies = (change: Change) => Number(change.kind === "add-acl" && change.acl.permission === "deny");
+  const restricts = (change: Change) =>
+    Number("acl" in change && change.acl.permission === (change.kind === "add-acl" ? "deny" : "allow"));
   const steps = groupBy(
-    [...changes].sort((a, b) => denies(b) - denies(a)),
+    [...changes].sort((a, b) => restricts(b) - restricts(a)),
     (change): string => {
       if (change.kind === "configure-topic" && change.config.some(leansOnDefault)) return "reset-topic";
       return change.kind === "set-password" && change.name === ownUser ? "own-password" : change.kind;

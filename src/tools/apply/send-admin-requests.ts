@@ -3,12 +3,12 @@ import { assert } from "../../platform/base/assert.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/branded-id-types.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
-import { createAcls } from "../../client/admin/acls.js";
+import { createAcls, deleteAcls } from "../../client/admin/acls.js";
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { alterClientQuotas } from "../../client/admin/quotas.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { createPartitions, createTopics } from "../../client/admin/topics.js";
-import { alterUserScramCredentials } from "../../client/admin/users.js";
+import { alterUserScramCredentials, type CredentialChange } from "../../client/admin/users.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { storeHashes } from "../access/import-scram-credentials.js";
 import type { PasswordHash } from "../cluster-file/cluster-file.js";
@@ -34,6 +34,7 @@ export const VALIDATED: readonly Change["kind"][] = [
   "configure-cluster",
   "add-partitions",
   "set-quota",
+  "remove-quota",
 ];
 
 /** @param batch changes of the same kind @returns the result of each change, in order */
@@ -76,7 +77,15 @@ export async function send(
         client,
         of(kind).map(({ acl }) => acl),
       );
-    case "set-quota": {
+    case "remove-acl":
+      return deleteAcls(
+        client,
+        of(kind).map(({ acl }) => acl),
+      );
+    case "delete-user":
+      return deleteUsers(client, of(kind));
+    case "set-quota":
+    case "remove-quota": {
       const quotas = of(kind).map(({ entity, values }) => ({ entity, values: Object.fromEntries(wanted(values)) }));
       return alterClientQuotas(client, quotas, options);
     }
@@ -84,6 +93,30 @@ export async function send(
     case "set-password":
       return setPasswords(client, of(kind), how);
   }
+}
+
+/** Sends one request for each mechanism. @returns the first error of each user */
+async function deleteUsers(client: KafkaClient, users: readonly ChangeOf<"delete-user">[]): Promise<readonly Result[]> {
+  const failures = new Map<string | undefined, Result>();
+  for (const mechanism of SCRAM_MECHANISMS) {
+    const holders = users.filter(({ credentials }) => credentials.some((one) => one.mechanism === mechanism));
+    await alterCredentials(
+      client,
+      holders.map(({ name }) => ({ name, mechanism, password: null })),
+      failures,
+    );
+  }
+  return users.map(({ name }) => failures.get(name) ?? { error: "NONE", message: null });
+}
+
+async function alterCredentials(
+  client: KafkaClient,
+  changes: readonly CredentialChange[],
+  failures: Map<string | undefined, Result>,
+): Promise<void> {
+  if (changes.length === 0) return;
+  for (const [i, result] of (await alterUserScramCredentials(client, changes)).entries())
+    if (hasFailed(result) && !failures.has(changes[i]?.name)) failures.set(changes[i]?.name, result);
 }
 
 /** Sends one request for each mechanism. @returns the first error of each user */
@@ -108,9 +141,7 @@ async function setPasswords(
         credential.mechanism === mechanism ? { name, password, ...credential } : [],
       );
     });
-    if (changes.length === 0) continue;
-    for (const [i, result] of (await alterUserScramCredentials(client, changes)).entries())
-      if (hasFailed(result) && !failures.has(changes[i]?.name)) failures.set(changes[i]?.name, result);
+    await alterCredentials(client, changes, failures);
   }
   return users.map(({ name }) => failures.get(name) ?? { error: "NONE", message: null });
 }

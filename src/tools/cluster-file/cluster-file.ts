@@ -1,6 +1,6 @@
 /**
  * A cluster file declares a cluster's topics, groups, users, ACLs, quotas, schemas and settings. Resources that it does
- * not mention are left unchanged. See docs/operate/apply.md.
+ * not mention are removed only on request. See docs/operate/apply.md.
  *
  *     input-files.ts ─▶ yaml.ts ─┬─▶ parse-document-sections.ts ──────────────────┬─▶ merge.ts ─▶ ClusterFile
  *                                └─▶ parse-kubernetes-resources.ts ─▶ strimzi.ts ─┘
@@ -27,7 +27,12 @@ export interface ClusterFile {
   readonly schemas?: readonly SchemaEntry[];
   /** Topics that the file mentions, but that are never created, changed or deleted. */
   readonly unmanagedTopics?: readonly string[];
+  /** The sections that are present but empty: the cluster should have no such entry. */
+  readonly emptySections?: readonly AccessSection[];
 }
+
+export const ACCESS_SECTIONS = ["users", "acls", "quotas"] as const;
+export type AccessSection = (typeof ACCESS_SECTIONS)[number];
 
 export const NOTHING: ClusterFile = { topics: [], groups: [], users: [], acls: [], quotas: [], settings: [] };
 
@@ -173,5 +178,5 @@ export function forDevelopment(file: ClusterFile, cluster: { nodes: number; hasL
     ...one,
     replicas: one.replicas && Math.min(one.replicas, cluster.nodes),
   }));
-  return { ...file, topics, ...(!cluster.hasLogins && { users: [], acls: [] }) };
+  return { ...file, topics, ...(!cluster.hasLogins && { users: [], acls: [], emptySections: [] }) };
 }

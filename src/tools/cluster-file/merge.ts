@@ -73,6 +73,7 @@ export function mergeDocuments(documents: readonly ClusterFile[], agree: Agree):
     settings: mergeSettings("broker", "settings", all("settings"), agree),
     ...(schemas.length > 0 && { schemas }),
     unmanagedTopics: all("unmanagedTopics"),
+    ...(all("emptySections").length > 0 && { emptySections: all("emptySections") }),
   };
 }
 

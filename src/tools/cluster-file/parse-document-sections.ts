@@ -5,6 +5,7 @@ import { NAME_MAX_LENGTH } from "../../protocol/security/sasl/server-mechanism-i
 import { isAcceptableCredential, SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { readAcls } from "./parse-acl-entries.js";
 import {
+  ACCESS_SECTIONS,
   type ClusterFile,
   DEFAULT_ENTITY,
   ENTITY_TYPES,
@@ -67,7 +68,9 @@ export function readSections(document: Tree, collect: Collect): ClusterFile {
   const settings = section("settings", (tree) => entriesOf(tree, "log.retention.ms: 3d")).flatMap((entry) =>
     collect("settings: ", () => [readSetting("broker", entry)]),
   );
+  const empty = ACCESS_SECTIONS.filter((name) => sections[name] && { users, acls, quotas }[name].length === 0);
   return {
+    ...(empty.length > 0 && { emptySections: empty }),
     topics: unique(topics, ({ name }) => `topic ${name}`),
     groups: unique(groups, ({ name }) => `group ${name}`),
     users: unique(users, ({ name }) => `user ${name}`),

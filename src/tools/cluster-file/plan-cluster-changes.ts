@@ -10,6 +10,7 @@ import { aclKey } from "./parse-acl-entries.js";
 import {
   type ClusterFile,
   type ClusterState,
+  type Credential,
   entityText,
   hashesOf,
   type Problem,
@@ -50,8 +51,13 @@ export type Change = { readonly line: number | null; readonly name: string } & (
     }
   | { readonly kind: "configure-cluster"; readonly config: readonly Difference<string>[] }
   | { readonly kind: "create-user" | "set-password"; readonly credentials: readonly NewCredential[] }
-  | { readonly kind: "add-acl"; readonly acl: Acl }
-  | { readonly kind: "set-quota"; readonly entity: QuotaEntity; readonly values: readonly Difference<number>[] }
+  | { readonly kind: "delete-user"; readonly credentials: readonly Credential[] }
+  | { readonly kind: "add-acl" | "remove-acl"; readonly acl: Acl }
+  | {
+      readonly kind: "set-quota" | "remove-quota";
+      readonly entity: QuotaEntity;
+      readonly values: readonly Difference<number>[];
+    }
   /** Planned by schemas/plan-registrations.ts, which queries the registry. `latest` is null for a new subject. */
   | { readonly kind: "add-schema"; readonly type: SchemaType; readonly latest: number | null }
   | { readonly kind: "configure-subject"; readonly config: readonly Difference<string>[] }

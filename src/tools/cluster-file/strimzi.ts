@@ -45,11 +45,13 @@ export function readKafkaUser(resource: Spec): ClusterFile {
   const name = login === "certificate" ? `CN=${resource.name}` : resource.name;
   const rates = fields.quotas ? fieldsIn(fields.quotas.value, CLIENT_QUOTAS) : {};
   const values = CLIENT_QUOTAS.flatMap((key) => (rates[key] ? [[key, rateOf(key, rates[key])] as const] : []));
+  const acls = fields.authorization ? aclsOf(fields.authorization, `User:${name}`) : [];
   return {
     ...NOTHING,
+    ...(fields.authorization && acls.length === 0 && { emptySections: ["acls"] }),
     users:
       typeof login === "object" ? [{ line, name, password: null, mechanisms: ["SCRAM-SHA-512"], secret: login }] : [],
-    acls: fields.authorization ? aclsOf(fields.authorization, `User:${name}`) : [],
+    acls,
     quotas: values.length === 0 ? [] : [{ line, entity: { user: name }, values: new Map(values) }],
   };
 }

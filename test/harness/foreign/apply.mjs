@@ -102,7 +102,12 @@ try {
   });
   await check("the second run changes nothing, passwords included", () => {
     const { stdout } = apply(FILE, ["--json"], 0, /./);
-    assert.deepEqual(JSON.parse(stdout), {
+    const { undeclared, ...report } = JSON.parse(stdout);
+    assert.deepEqual(
+      undeclared.map(({ name }) => name),
+      ["admin"],
+    );
+    assert.deepEqual(report, {
       file: "cluster.yaml",
       files: ["cluster.yaml"],
       outcome: "unchanged",

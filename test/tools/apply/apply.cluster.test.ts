@@ -65,7 +65,7 @@ describe("with authentication and ACLs", () => {
     const report = await apply(file());
     expect(report).toMatchObject({ outcome: "applied", notes: [] });
     expect(JSON.stringify(report)).not.toContain("first");
-    expect(await apply(file())).toEqual({ outcome: "unchanged", changes: [], problems: [], notes: [] });
+    expect(await apply(file())).toMatchObject({ outcome: "unchanged", changes: [], problems: [], notes: [] });
     expect(await kafka.partitions("orders")).toHaveLength(12);
     expect(await kafka.settings("prices")).toMatchObject({ "cleanup.policy": "compact", "retention.ms": "259200000" });
     const text = await exported();

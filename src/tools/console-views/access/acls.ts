@@ -5,19 +5,17 @@ import type { Applied, Preview } from "../../../protocol/reports/console-change-
 import type { ListQuery } from "../../../protocol/reports/common-view-types.js";
 import { type Acl, ANY, ANY_USER, matches } from "../../../protocol/security/acl/acl.js";
 import { CLUSTER, OPERATIONS } from "../../../protocol/security/acl/operation-and-resource-codes.js";
-import { readSuperUsers } from "../../../protocol/security/principal.js";
 import { plainAddress } from "../../../protocol/security/quotas/normalize-ip-address.js";
 import { describeAcls } from "../../../client/admin/acls.js";
 import { UsageError, UserError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { addAcls, byLine, deleteAcls, orderOf, resourceWords, rulesThatMatch } from "../../access/acls.js";
 import { filtersOf, operations, rulesOf, type RuleWords } from "../../access/acl-options.js";
-import { readBrokerSettings } from "../../cluster/broker-config-command.js";
 import { oneOf } from "../../common/parse-option-values.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "../changes/preview.js";
 import { typed } from "../form-parsing-helpers.js";
 import { matcher } from "../paging.js";
-import { type AclChange, aclWarnings } from "./acl-warnings.js";
+import { accessSettings, type AclChange, aclWarnings } from "../../access/acl-warnings.js";
 import { ACCESS_RIGHTS, checkMayChange, restricted } from "./cluster-permissions.js";
 
 export interface AclsQuery extends ListQuery<string> {
@@ -168,17 +166,5 @@ async function previewOf(
     ...firstRows(rows),
     plan: rules.length === 0 ? null : digestOf(rules),
     ...(locksOut && { confirm: client.user ?? "ANONYMOUS" }),
-  };
-}
-
-async function accessSettings(client: KafkaClient): Promise<AclChange["settings"]> {
-  if (!(await client.may("describe-configs"))) return null;
-  const { settings } = await readBrokerSettings(client, { broker: null, all: false, name: null });
-  const valueOf = (name: string) => settings.find((one) => one.name === name)?.value ?? "";
-  const [listed, administrator] = [readSuperUsers(valueOf("super.users")), valueOf("kontiki.admin.user")];
-  if ("wrong" in listed) return null;
-  return {
-    superUsers: new Set(administrator === "" ? listed : [...listed, `User:${administrator}`]),
-    allowsUnruled: valueOf("allow.everyone.if.no.acl.found").toLowerCase() === "true",
   };
 }

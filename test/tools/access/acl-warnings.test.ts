@@ -1,7 +1,7 @@
 /** The warnings of the console before a change of ACLs. */
 import { expect, test } from "vitest";
 import { rulesOf, type RuleWords } from "../../../src/tools/access/acl-options.js";
-import { type AclChange, aclWarnings } from "../../../src/tools/console-views/access/acl-warnings.js";
+import { type AclChange, aclWarnings } from "../../../src/tools/access/acl-warnings.js";
 
 const onCluster = (words: RuleWords) => rulesOf({ cluster: true, operation: ["alter"], ...words });
 const own = onCluster({ allow: ["ann"] });
