@@ -6,6 +6,7 @@ import { commandLine, exit, onOutputClosed, printBytes, printError } from "../pl
 import { NO_RPC } from "../platform/host/rpc/no-rpc.js";
 import { makeWorld, type HostWorld } from "../platform/host/create-real-world.js";
 import { KafkaClient, type ConnectOptions } from "../client/cluster/kafka-client.js";
+import { CurrentBroker } from "../client/cluster/current-broker.js";
 import type { ClientFile } from "./connect/client-config.js";
 import { openClientFile } from "./connect/apply-client-config-file.js";
 import { withPasswordRotation } from "./connect/with-password-rotation.js";
@@ -31,13 +32,15 @@ export interface ClusterOptions {
 /** How a command depends on the metadata quorum. */
 export type QuorumNeed =
   | "write" // changes metadata, which requires a quorum leader
-  | "read" // shows metadata, which should be current
+  | "read" // fails unless the metadata is current, because its result would be wrong
+  | "diagnose" // shows the newest metadata that is available, even during an outage
   | "leaders" // relies on partition leader elections
   | "nothing"; // reports on the quorum itself
 
 /** The warnings for a command that runs while the quorum has no leader. */
 const WITHOUT = {
-  read: "metadata may be out of date",
+  read: "using the metadata on which the brokers agree",
+  diagnose: "metadata may be out of date",
   leaders: "no partition leader can be elected until the quorum recovers",
 };
 
@@ -101,19 +104,25 @@ export function withCluster<T>(
 ): Promise<T> {
   return within(async (world) => {
     const connectOptions = connectOptionsOf(world, options);
-    const client = await KafkaClient.connect(connectOptions, addresses(options.bootstrap), TIMEOUT_MS, note);
+    const bootstrap = addresses(options.bootstrap);
+    const broker = new CurrentBroker(await KafkaClient.connect(connectOptions, bootstrap, TIMEOUT_MS, note), bootstrap);
     try {
+      if (needs === "nothing") return await run(broker.client);
+      const doubt = await broker.find();
       if (needs === "write") {
-        await requireQuorum(client, note);
-        world.own(watchQuorum(client, note), "watching the quorum");
+        await requireQuorum(broker.client, note);
+        await broker.require();
+        world.own(watchQuorum(broker.client, note), "watching the quorum");
+        return await run(broker.client);
       }
-      const [result] = await Promise.all([
-        run(client),
-        needs === "read" || needs === "leaders" ? warnWithoutQuorum(client, note, WITHOUT[needs]) : undefined,
-      ]);
+      if (doubt !== null && needs === "read") {
+        note(`${doubt}; waiting for an election`);
+        await broker.require();
+      }
+      const [result] = await Promise.all([run(broker.client), warnWithoutQuorum(broker.client, note, WITHOUT[needs])]);
       return result;
     } finally {
-      client.close();
+      broker.client.close();
     }
   });
 }

@@ -42,11 +42,13 @@ export interface FakeBroker {
 /**
  * @param handlers null to accept connections without responding, like a frozen process
  * @param port 0 for any free port
+ * @param state the state that a Kontiki broker reports in the handshake
  */
 export async function fakeBroker(
   { network }: Pick<World, "network">,
   handlers: readonly Handler[] | null,
   port = 0,
+  state?: () => { readonly nodeId: number; readonly confirmation: string },
 ): Promise<FakeBroker> {
   const asked: number[] = [];
   const connections = new Set<Connection>();
@@ -58,6 +60,7 @@ export async function fakeBroker(
       maxVersion,
     })),
     throttleTimeMs: 0,
+    standing: state ? [{ isServing: true, controllerId: -1, troubles: [], ...state() }] : [],
   }));
   const listener = await network.listen({ host: "127.0.0.1", port }, (connection) => {
     connections.add(connection);

@@ -49,7 +49,7 @@ test("a lost broker is unregistered, its partitions are moved, and it is removed
   );
 });
 
-test("without a quorum, changes fail with that reason, and read-only commands still work", async () => {
+test("without a quorum, changes fail with that reason, unverifiable reads fail, and diagnostic commands still work", async () => {
   await Promise.all([2, 3].map((id) => cluster.kill(id))); // Node 3 is still running if this test runs alone.
   await until(30_000, "its leader knows that it leads nobody", async () =>
     (await cluster.command("status")).stdout.includes("quorum: no leader is known"),
@@ -66,10 +66,13 @@ test("without a quorum, changes fail with that reason, and read-only commands st
       expect.stringMatching(/^(note: .*\n)?kontiki: the metadata quorum has no leader.*\n {2}nothing was changed\n$/),
     ]);
   }
-  const listed = await cluster.command("topics", "list");
-  expect(listed).toMatchObject({
-    code: 0,
-    stdout: expect.stringMatching(/^orders +4 /m) as string,
+  expect(await cluster.command("topics", "list")).toMatchObject({
+    code: 1,
+    stdout: "",
+    stderr: expect.stringContaining("cannot verify that the metadata is current") as string,
+  });
+  expect(await cluster.command("topics", "describe", "orders")).toMatchObject({
+    stdout: expect.stringContaining("orders") as string,
     stderr: expect.stringContaining("metadata quorum") as string,
   });
   const shown = await cluster.command("status");

@@ -34,6 +34,7 @@ export function brokerStateOf(
     nodeId,
     isServing: admission.isOpen,
     controllerId: coordination.controller ?? -1,
+    confirmation: confirmationOf(coordination),
     troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["see the broker's log for the reason"],
     registry: isRegistryOn(settings) ? "on" : "off",
     hasReplicationReport: replicas.progress.hasReport,
@@ -44,6 +45,12 @@ export function brokerStateOf(
     memory: mayDescribe ? memoryPressure(world) : [],
     certificates: mayDescribe ? (reporting.certificates?.() ?? []) : [],
   };
+}
+
+/** Whether the broker's metadata is current. A ZooKeeper lease does not prove it, so the client asks other brokers. */
+function confirmationOf({ undisputed, awaits, quorum, leased }: BrokerServices["coordination"]): string {
+  if (undisputed) return awaits === null ? "confirmed" : "";
+  return quorum === null && leased ? "" : "unconfirmed";
 }
 
 function peerTroubles({ directories, diskSpeeds, unreachableFrom }: BrokerServices["replicas"]): readonly string[] {

@@ -71,6 +71,7 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
     { isLevelNamed: options.isLevelNamed ?? false, decoded, lines: isPlain ? options : null },
     note,
   );
+  const isBounded = !options.follow || options.until !== undefined;
   let printed = 0;
   const show = (records: readonly Printed[]) => {
     for (const record of records) notes.add(record);
@@ -83,7 +84,6 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
   };
   // A group member commits its offsets and leaves the group before exiting. A second signal exits immediately.
   let onSignal: () => void = () => {
-    const isBounded = !options.follow || options.until !== undefined;
     where?.report();
     if (isBounded) printLine("stopped before the end: the output is incomplete");
     exit(isBounded ? STOPPED : 0);
@@ -99,7 +99,7 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
   try {
     await withCluster(
       options,
-      "leaders",
+      isBounded ? "read" : "leaders",
       (client) => {
         const idle = options.idleMs === undefined ? null : idleTimeout(client.connectOptions.clock, options.idleMs);
         const stop = Promise.race([

@@ -42,7 +42,9 @@ export function brokersCommands(program: Command): void {
     .command("list", { isDefault: true })
     .description("List brokers, with their state and number of replicas")
     .examples("kontiki brokers list")
-    .onCluster("read", async (client) => (await import("../../tools/cluster/brokers.js")).listBrokers(client, note));
+    .onCluster("diagnose", async (client) =>
+      (await import("../../tools/cluster/brokers.js")).listBrokers(client, note),
+    );
 
   brokers
     .command("config")
@@ -59,7 +61,7 @@ export function brokersCommands(program: Command): void {
     )
     .examples("kontiki brokers config", "kontiki brokers config 2 --all", "kontiki brokers config --name retention")
     .onCluster(
-      "read",
+      "diagnose",
       async (client, broker: number | undefined, given: { all?: boolean; name?: readonly string[] }) => {
         const { showBrokerSettings } = await import("../../tools/cluster/broker-config-command.js");
         return showBrokerSettings(client, {

@@ -66,7 +66,7 @@ export function deadLettersCommands(program: Command): void {
     .takesOne("--from")
     .examples("kontiki dead-letters redrive mailers --dry-run", "kontiki dead-letters redrive mailers --to mails-retry")
     .onCluster(
-      "leaders",
+      "read",
       async (client, group: string, { topic: topics = [], dryRun = false, yes, ...given }: RedriveGiven) => {
         const { redrive } = await import("../../tools/dead-letters/redrive.js");
         return withProgress((line) =>
@@ -82,7 +82,7 @@ export function deadLettersCommands(program: Command): void {
       "Clear the count of records that a share group has discarded or dead-lettered, so that the group is reported as healthy again. Its consumers can keep running. Nothing is deleted: dead letters can still be listed and redriven.",
     )
     .examples("kontiki dead-letters dismiss mailers")
-    .onCluster("leaders", async (client, group: string) =>
+    .onCluster("read", async (client, group: string) =>
       (await import("../../tools/dead-letters/dismiss.js")).dismissGivenUp(client, group),
     );
 }

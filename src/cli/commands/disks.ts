@@ -11,7 +11,7 @@ export function disksCommands(program: Command): void {
     .summary("List the disks of all brokers")
     .description("List the log directories of all brokers, with their state, replicas and free disk space.")
     .examples("kontiki disks list")
-    .onCluster("read", async (client) => (await import("../../tools/disks/list.js")).listDisks(client, note));
+    .onCluster("diagnose", async (client) => (await import("../../tools/disks/list.js")).listDisks(client, note));
 
   disks
     .command("replace")

@@ -112,7 +112,7 @@ export function groupsCommands(program: Command): void {
       "kontiki groups reset billing --to -2h --topic orders --yes > reset.txt",
       "kontiki groups reset billing --undo reset.txt",
     )
-    .preparedOnCluster("leaders", (group: string, options: ResetGiven) => {
+    .preparedOnCluster("read", (group: string, options: ResetGiven) => {
       const goal = goalOf(group, options);
       const { topic: topics = [], share = false, dryRun = false, yes, json } = options;
       const show = async (text: string) => {
@@ -144,7 +144,7 @@ export function groupsCommands(program: Command): void {
       "kontiki groups delete billing-test billing-old --dry-run",
       "kontiki groups delete billing --topic refunds",
     )
-    .preparedOnCluster("leaders", (names: readonly string[], given: Pick<ResetGiven, "topic" | "dryRun">) => {
+    .preparedOnCluster("read", (names: readonly string[], given: Pick<ResetGiven, "topic" | "dryRun">) => {
       const { topic: topics, dryRun = false } = given;
       const [group = ""] = names;
       if (topics !== undefined && names.length > 1)

@@ -89,7 +89,7 @@ export function topicsCommands(program: Command): void {
     .command("describe <name...>")
     .description("Show the settings, retention, replicas, offsets and size of topics")
     .examples("kontiki topics describe orders")
-    .onCluster("read", async (client, names: readonly string[]) => {
+    .onCluster("diagnose", async (client, names: readonly string[]) => {
       const { describeTopic } = await import("../../tools/cluster/topics.js");
       return forEachTopic(names, (name) => describeTopic(client, name));
     });

@@ -5,6 +5,7 @@ import { environment } from "../../platform/host/process/args-env-stdio.js";
 import { commaList } from "../../platform/format/lists.js";
 import { ITERATIONS } from "../../protocol/security/scram.js";
 import { addressText } from "../../platform/world/host-port-format.js";
+import { CurrentBroker } from "../../client/cluster/current-broker.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
@@ -51,8 +52,13 @@ function clusterOf(line: ToolArguments, defaultFile?: string): ClusterOptions {
 function onBroker(line: ToolArguments, run: (client: KafkaClient) => Promise<string>, forMs = WAIT_MS): Promise<void> {
   return runUnconnected(clusterOf(line), ({ clock }, connect) =>
     retryFor(clock, { forMs, everyMs: RETRY_MS }, async () => {
-      const client = await connect();
-      return { text: await run(client).finally(() => client.close()), data: null };
+      const broker = new CurrentBroker(await connect(), []);
+      try {
+        await broker.require();
+        return { text: await run(broker.client), data: null };
+      } finally {
+        broker.client.close();
+      }
     }),
   );
 }

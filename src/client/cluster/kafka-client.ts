@@ -31,6 +31,8 @@ const HANDSHAKE_TIMEOUT_MS = 5_000;
 const SLOW_MS = 2_000;
 /** The delay before the next address is tried in parallel. It is long enough for a healthy but distant broker. */
 const HEAD_START_MS = 250;
+/** How long a broker without contact with the controller waits as a fallback while other addresses are tried. */
+const FALLBACK_MS = 500;
 /** The backoff between handshake attempts if a broker closes the connection immediately. */
 const HANDSHAKE_RETRY_MS = [100, 400] as const;
 /** The first version of Metadata with authorized operations (KIP-430). */
@@ -128,6 +130,12 @@ export class KafkaClient {
     return new KafkaClient({ ...this.connectOptions, aim }, this.address, this.broker);
   }
 
+  /** Whether the controller had confirmed the broker's metadata as current when it last reported its state. */
+  get confirmation(): "confirmed" | "unconfirmed" | "unknown" {
+    const reported = this.#state?.confirmation;
+    return reported === "confirmed" || reported === "unconfirmed" ? reported : "unknown";
+  }
+
   get ended(): boolean {
     return this.#isReturned || !this.broker.isOpen;
   }
@@ -164,13 +172,17 @@ export class KafkaClient {
     const found: KafkaClient[] = [];
     // Brokers that have not joined their cluster yet are used only if no other broker responds.
     const waiting: KafkaClient[] = [];
+    // So are brokers that have no contact with the controller, whose metadata may be outdated.
+    const unconfirmed: KafkaClient[] = [];
+    let isDecided = false;
     const failures: UserError[] = [];
     const attempts: Promise<void>[] = [];
     for (const [i, address] of addresses.entries()) {
       const attempt = KafkaClient.#connectWithRetries(connectOptions, address, timeoutMs, untilMs).then(
         (client) => {
-          if (found.length > 0) client.close();
-          else (client.#state?.isServing === false ? waiting : found).push(client);
+          if (isDecided) client.close();
+          else if (client.#state?.isServing === false) waiting.push(client);
+          else (client.confirmation === "unconfirmed" ? unconfirmed : found).push(client);
         },
         (error: unknown) =>
           void (failures[i] = error instanceof UserError ? error : unreachable(connectOptions, address, error)),
@@ -180,11 +192,16 @@ export class KafkaClient {
       if (found.length > 0) break;
     }
     await new Promise<void>((resolve) => {
-      for (const attempt of attempts) void attempt.then(() => (found.length > 0 ? resolve() : undefined));
+      const onAttempt = async () => {
+        if (found.length === 0 && unconfirmed.length > 0 && addresses.length > 1) await clock.sleep(FALLBACK_MS);
+        if (found.length + unconfirmed.length > 0) resolve();
+      };
+      for (const attempt of attempts) void attempt.then(onAttempt);
       void Promise.all(attempts).then(() => resolve());
     });
+    isDecided = true;
     slow.cancel();
-    const [first, ...others] = [...found, ...waiting];
+    const [first, ...others] = [...found, ...unconfirmed, ...waiting];
     for (const other of others) other.close();
     if (first !== undefined) return first;
     const rejection = failures.find((failure) => failure instanceof AccessRejected);

@@ -104,7 +104,8 @@ function isRecreated(known: Uuid | undefined, reported: Uuid): boolean {
   return known !== undefined && known !== NO_UUID && reported !== NO_UUID && known !== reported;
 }
 
-function differenceOf(cached: ClusterMetadata, { brokers, topics }: MetadataResponse): string | null {
+/** Returns what a response knows that is newer than the cache, or null. */
+export function differenceOf(cached: ClusterMetadata, { brokers, topics }: MetadataResponse): string | null {
   const fenced = [...cached.brokers.keys()].find((id) => !brokers.some(({ nodeId }) => nodeId === id));
   if (fenced !== undefined) return `reports that broker ${fenced} is offline`;
   // Leadership can move before a broker is fenced.

@@ -1,7 +1,7 @@
 /** The topics that `kontiki consume` reads, and where in them it starts. */
 import { listTopicOffsets } from "../../client/admin/list-offsets.js";
 import type { ClusterClient, LedPartition } from "../../client/cluster/cluster-client.js";
-import { UserError } from "../../client/cluster/errors.js";
+import { nullOnError, Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -17,6 +17,8 @@ export type From = StartAt | { readonly fromEnd: number };
 export type Start = "beginning" | "latest" | number | { readonly sinceMs: number } | { readonly fromEnd: number };
 
 const NAMED_PARTITIONS_MAX = 20;
+
+const isUnconfirmed = async (broker: KafkaClient) => (await broker.reportedState())?.confirmation === "unconfirmed";
 
 export class ReadTopics {
   readonly cluster: ClusterClient;
@@ -49,6 +51,9 @@ export class ReadTopics {
 
   /** @throws UserError if a topic or partition does not exist, Retriable if no broker responds */
   async refresh(): Promise<void> {
+    // A broker that has been isolated since the start would never report a new leader.
+    if (this.#ids.size > 0 && (await nullOnError(this.cluster.anyBroker(isUnconfirmed, 0), Retriable)))
+      this.cluster.avoid();
     for (const leaders of this.#topics) {
       await leaders.refresh();
       const { length } = leaders.partitions;
