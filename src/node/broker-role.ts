@@ -294,10 +294,7 @@ export async function startBroker(
     interBrokerListener: config.interBrokerListener,
     tls: config.peerTls,
   });
-  let ready = [
-    () => replicas.pressure.warnOfStoredDefault(),
-    () => world.own(forgetCrash(directories), "removing the record of a crash"),
-  ];
+  let ready = [() => world.own(forgetCrash(directories), "removing the record of a crash")];
   let shutdowns = cleanShutdowns(directories);
   coordination.onSession((state) => {
     world.logger.info({ state }, "session");

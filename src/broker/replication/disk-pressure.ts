@@ -5,7 +5,7 @@
  * own disk.
  */
 import { offset } from "../../platform/base/branded-id-types.js";
-import { brokerLayers, UNDER_PRESSURE } from "../../controller/metadata/setting-layers.js";
+import { UNDER_PRESSURE } from "../../controller/metadata/setting-layers.js";
 import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { topicSettingText } from "../../controller/metadata/topic-settings.js";
 import type { World } from "../../platform/world/world.js";
@@ -66,20 +66,6 @@ export class DiskPressure {
       this.#disks.set(directory.space, new PressedDisk(world, parts, directory, counts));
     });
     parts.signal.onAny((replica) => this.#disks.get(replica.log.space)?.onMove());
-  }
-
-  /**
-   * Warns if early deletion is stored as the cluster's default, because the operator may be unaware of the setting.
-   * Called at each startup, once the metadata is up to date.
-   */
-  warnOfStoredDefault(): void {
-    const { coordination, defaults } = this.parts;
-    const layer = brokerLayers(coordination.image, defaults).find(({ value }) => value(UNDER_PRESSURE) != null);
-    if (layer?.source !== "default") return;
-    this.world.logger.warn(
-      { event: "deletes-by-default" },
-      `this cluster deletes the oldest records when a disk is nearly full, even if they have not been consumed: to block producers instead, run "kontiki brokers alter --config ${UNDER_PRESSURE}=keep"`,
-    );
   }
 
   /** Returns the last day's early deletions in the log directory at `path`, for topics that still exist. */

@@ -41,13 +41,6 @@ export interface BrokerDefaults {
 
 export const UNDER_PRESSURE = "kontiki.retention.under.pressure";
 
-/**
- * The key under which builds ebd229b1 to bcfcd22 stored `delete` as the default of new clusters. Those clusters keep
- * it, since they may rely on it to stay writable. Newer clusters have no such entry. The key is hidden and read-only,
- * and any explicit value of the setting overrides it.
- */
-export const UNDER_PRESSURE_DEFAULT = `${UNDER_PRESSURE}.default`;
-
 export function brokerLayers(image: MetadataImage, defaults: BrokerDefaults): readonly Layer[] {
   const own = defaults.brokerId === null ? null : image.config("broker", String(defaults.brokerId));
   const cluster = image.config("broker", "");
@@ -55,7 +48,6 @@ export function brokerLayers(image: MetadataImage, defaults: BrokerDefaults): re
     ...(own === null ? [] : [{ source: "broker", value: (name: string) => own.get(name) } as const]),
     { source: "cluster", value: (name) => cluster.get(name) },
     { source: "static", value: (name) => defaults.given(name) },
-    { source: "default", value: (name) => (name === UNDER_PRESSURE ? cluster.get(UNDER_PRESSURE_DEFAULT) : null) },
   ];
 }
 
@@ -78,7 +70,7 @@ export function layeredValues(
       });
     }
   }
-  if (setting.default !== null && values.at(-1)?.source !== "default")
+  if (setting.default !== null)
     values.push({ name: synonyms[0]?.name ?? setting.name, value: setting.default, source: "default" });
   return values;
 }

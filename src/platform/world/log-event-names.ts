@@ -35,8 +35,6 @@ export const EVENTS = {
   "disk-replaced":
     "A failed disk was replaced with an empty disk, and its replicas are being fetched from their leaders.",
   "deleted-under-pressure": "A segment was deleted before its retention expired, because the disk is nearly full.",
-  "deletes-by-default":
-    "The cluster is configured to delete records early when a disk is nearly full, because an earlier build stored that policy as the default.",
   "disk-pressure-remains":
     "A disk is nearly full, and either no segment is eligible for deletion or deleting segments freed no disk space.",
   "broker-silent":

@@ -4,9 +4,8 @@ import { rackCount, type RackedBroker } from "../../platform/base/rack-spread.js
 import { exposureOf } from "../../protocol/security/unauthenticated-controller-check.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import type { Adviser } from "../common/suggested-commands.js";
 import { sharedLines } from "./broker-reported-problems.js";
-import { brokerSettings, UNDER_PRESSURE, visibleConfigs } from "./fetch-broker-configs.js";
+import { brokerSettings } from "./fetch-broker-configs.js";
 
 /**
  * If this setting is positive, the replication factor is capped at the broker count. See
@@ -105,15 +104,4 @@ export async function exposureNotes(clients: ReadonlyMap<number, KafkaClient>): 
     return text === undefined ? [] : [{ id, text }];
   });
   return sharedLines(found);
-}
-
-/** Whether brokers delete records when disks are nearly full only because that was an earlier build's default. */
-export async function deletesByStoredDefault(clients: ReadonlyMap<number, KafkaClient>): Promise<boolean> {
-  const configs = await concurrentFlatMap(clients, ([id, client]) => visibleConfigs(client, id, [UNDER_PRESSURE]));
-  return configs.some(({ value, source }) => value === "delete" && source === "default");
-}
-
-export function storedDefaultNote({ offer }: Adviser): string {
-  const keep = offer(`kontiki brokers alter --config ${UNDER_PRESSURE}=keep`);
-  return `this cluster deletes the oldest records, even unread ones, when a disk is nearly full, because that was the default when the cluster was created; ${keep} makes producers wait instead. To keep the current behavior, set the value to delete`;
 }

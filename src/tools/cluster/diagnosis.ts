@@ -64,10 +64,8 @@ import { catchUpOf, NOTHING_REPORTED, type Replication, replicationNotes, stallO
 import { unfinishedRestoreNote, unfinishedRestoreProblem } from "./detect-unfinished-restore.js";
 import {
   brokersWithEmptyRack,
-  deletesByStoredDefault,
   exposureNotes,
   INTERNAL,
-  storedDefaultNote,
   tooFewRacks,
   uncreatableTopics,
 } from "./broker-setting-warnings.js";
@@ -208,7 +206,6 @@ export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>,
     ],
     emptyRacks: await brokersWithEmptyRack(clients, brokers),
     exposure: await exposureNotes(clients),
-    storedDefault: await deletesByStoredDefault(clients),
     overridden: configs.flatMap(({ id, all }) => overriddenSettings(id, all)),
     withCordon: configs.flatMap(({ id, all }) =>
       hasCordon(new Map(all.map((one) => [one.name, one.value]))) ? id : [],
@@ -249,7 +246,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
   } = reports;
   const { layout, disks, infos, brokers, partitions, stranded, restoring, unchecked } = assessment;
   const shared = withCordons(assessment.sharedRacks, brokers, settings.cordoned);
-  const { missing, exposure, storedDefault, overridden } = settings;
+  const { missing, exposure, overridden } = settings;
   const quorum = quorumResponse.kind === "led" ? describeMembers(quorumResponse.quorum) : null;
   const memory = memoryPressures(states);
   const certificates = certificateFindings(states);
@@ -292,7 +289,6 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...learnerNotes(quorum?.members ?? [], adviser),
     ...tiered.flatMap(({ detail, advice }) => [detail, advice]),
     ...deletedEarlyNotes(disks.deletedEarly, adviser),
-    ...(storedDefault ? [storedDefaultNote(adviser)] : []),
     ...diskAdvice(disks.statuses, adviser),
     ...comparisonNotes(assessment.unhealthy, adviser),
     ...producerStateNotes(assessment.unhealthy, adviser),

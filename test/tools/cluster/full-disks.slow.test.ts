@@ -15,7 +15,7 @@ import { ViewCache } from "../../../src/tools/console-views/activity/view-cache.
 import { overview } from "../../../src/tools/console-views/overview.js";
 import { topicView } from "../../../src/tools/console-views/topics.js";
 import type * as Founding from "../../../src/controller/coordination/decide/bootstrap-records.js";
-import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../../src/controller/metadata/setting-layers.js";
+import { UNDER_PRESSURE } from "../../../src/controller/metadata/setting-layers.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import { DiskCluster } from "../../broker/replication/disks/stage.js";
@@ -24,7 +24,7 @@ const founder = vi.hoisted(() => ({ storesDelete: false }));
 vi.mock("../../../src/controller/coordination/decide/bootstrap-records.js", async (original) => {
   const real = await original<typeof Founding>();
   const foundingRecords: typeof real.bootstrapRecords = (...given) => {
-    const changes = [{ name: UNDER_PRESSURE_DEFAULT, value: "delete" }];
+    const changes = [{ name: `${UNDER_PRESSURE}.default`, value: "delete" }];
     const stored = { kind: "config-changed", type: "broker", name: "", changes } as const;
     return [...real.bootstrapRecords(...given), ...(founder.storesDelete ? [stored] : [])];
   };
@@ -240,20 +240,10 @@ test("enabling deletion under pressure on a topic produces a note if it has no e
   expect(await alter([UNDER_PRESSURE, "delete"], ["retention.bytes", "-1"])).not.toContain("note");
 });
 
-test("a stored cluster default of delete is reported at each start and in status, until it is changed", async () => {
+test("a cluster that an early build created with a hidden default of delete keeps its records", async () => {
   founder.storesDelete = true;
   await start();
-  const warnsAtRestart = async () => {
-    const sinceMs = stage.sim.nowMs;
-    await stage.restart(1);
-    return stage.sim.trace.lines().some(({ atMs, text }) => atMs > sinceMs && text.includes("deletes-by-default"));
-  };
-  expect(await warnsAtRestart()).toBe(true);
   await create("orders");
-  const said = await statusText();
-  expect(said).toContain("note: this cluster deletes the oldest records");
-  await follow(said);
-  expect(await warnsAtRestart()).toBe(false);
   expect(await statusText()).not.toContain("note");
   expect(await write("orders", DISKFUL)).toBeLessThan(DISKFUL);
   expect((await keysOf("orders"))[0]).toBe("0");

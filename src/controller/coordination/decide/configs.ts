@@ -24,7 +24,6 @@ import {
 import type { ConfigType } from "../../metadata/image-interfaces.js";
 import { SCHEMA_VALIDATION_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import { replay } from "../../metadata/replay.js";
-import { UNDER_PRESSURE_DEFAULT } from "../../metadata/setting-layers.js";
 import { invalidReason, listOf, normalised, readValue, type ValueRule } from "../../metadata/parse-setting-value.js";
 import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
 import {
@@ -120,9 +119,7 @@ export function firstSettings(minIsr: string): ReadonlyMap<string, string> {
 
 function keptFromTheFirst(image: ClusterImage, changes: readonly Change[], context: DecideContext): readonly Change[] {
   const first = firstSettings(derivedMinIsr(image, context).value);
-  return changes
-    .filter(({ name }) => name !== UNDER_PRESSURE_DEFAULT) // AlterConfigs would remove this setting by omitting it
-    .map((one) => (one.value === null ? { ...one, value: first.get(one.name) ?? null } : one));
+  return changes.map((one) => (one.value === null ? { ...one, value: first.get(one.name) ?? null } : one));
 }
 
 /**

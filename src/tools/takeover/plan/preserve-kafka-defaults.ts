@@ -5,7 +5,7 @@
 import { firstSettings } from "../../../controller/coordination/decide/configs.js";
 import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
 import { MIN_ISR, MIN_ISR_ENTRY, OVERRIDES } from "../../../controller/metadata/default-min-isr.js";
-import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../../controller/metadata/setting-layers.js";
+import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import { invalidReason } from "../../../controller/metadata/parse-setting-value.js";
 import { listed } from "../../../platform/format/lists.js";
 import type { Origin } from "../types.js";
@@ -73,8 +73,8 @@ export function keepKafkasDefaults(
 export function keepUnderPressure(nodes: readonly Compared[], stored: Stored, findings: FindingsBuilder): void {
   let wasDeleting = false;
   for (const { type, name, values } of stored.all())
-    for (const key of [UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT].filter((one) => values[one]?.trim() === "delete")) {
-      stored.set(type, name, key, null);
+    if (values[UNDER_PRESSURE]?.trim() === "delete") {
+      stored.set(type, name, UNDER_PRESSURE, null);
       wasDeleting = true;
     }
   const isInFile = nodes.some(({ node }) => node.value(UNDER_PRESSURE) === "delete");
