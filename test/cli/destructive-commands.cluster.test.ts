@@ -100,6 +100,17 @@ describe("with records", () => {
     expect(await typed("kontiki brokers alter --config log.retention.ms=3d", kafka)).toMatchObject({ code: 0 });
   });
 
+  test("topics alter needs --yes from a script only if it deletes records, and topics delete never", async () => {
+    await fill();
+    const alter = (options: string) => typed(`kontiki topics alter orders --config ${options}`, kafka);
+    for (const setting of ["retention.ms=1", "retention.bytes=1", "cleanup.policy=compact"])
+      expect(await alter(setting)).toEqual({ code: 1, said: expect.stringContaining("add --yes") as string });
+    expect(await kafka.records("orders")).toHaveLength(1_200);
+    expect(await alter("retention.ms=3d")).toMatchObject({ code: 0 });
+    expect(await alter("retention.ms=1 --yes")).toMatchObject({ code: 0 });
+    expect(await typed("kontiki topics delete orders", kafka)).toMatchObject({ code: 0 });
+  });
+
   test("a misspelled name causes no prompt, and a partition without a leader is not counted as empty", async () => {
     const asked: string[] = [];
     await expect(connected((one) => deleteAfterAsking(one, "ordres", refusing(asked)))).rejects.toThrow("mean orders?");

@@ -139,7 +139,7 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("with KONTIKI_DISKS=all",
     const cluster = await start({ nodes: 1 });
     const kept = await cluster.topic("kept", [1], { ...KEEP, "segment.bytes": String(4 * MIB) });
     const alter = async (setting: string) =>
-      expect(await cluster.processes.command("topics", "alter", "kept", "--config", setting)).toMatchObject({
+      expect(await cluster.processes.command("topics", "alter", "kept", "--config", setting, "--yes")).toMatchObject({
         code: 0,
       });
     await kept.fill();

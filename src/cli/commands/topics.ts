@@ -110,9 +110,10 @@ export function topicsCommands(program: Command): void {
       const { deleteAfterAsking, deleteIfExists, deleteSeveral } =
         await import("../../tools/apply/confirm-topic-change.js");
       const { ifExists = false } = given;
+      const caution = { ...cautionOf(given), ask: confirmationOnTerminal(given.yes) };
       const result = await (names.length > 1
-        ? deleteSeveral(client, names, { ...cautionOf(given), ifExists })
-        : (ifExists ? deleteIfExists : deleteAfterAsking)(client, names[0], cautionOf(given)));
+        ? deleteSeveral(client, names, { ...caution, ifExists })
+        : (ifExists ? deleteIfExists : deleteAfterAsking)(client, names[0], caution));
       const outcomes = [result.data].flat() as readonly { readonly deleted?: boolean }[];
       if (!given.json && outcomes.some(({ deleted }) => deleted)) note(DELAYED_DELETION);
       return result;
@@ -155,7 +156,7 @@ export function topicsCommands(program: Command): void {
     .option("--config <name=value>", "Setting to change; repeatable", settings)
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
     .option("--dry-run", "Only show the changes and the records that they would delete")
-    .option("--yes", "Skip confirmation when a retention or cleanup policy change deletes records")
+    .option("--yes", "Confirm a change that deletes records; required without a terminal")
     .option("--delete-schemas", "Allow a setting that lets retention delete schemas from the _schemas topic")
     .examples(
       "kontiki topics alter orders --partitions 12",
@@ -239,7 +240,7 @@ export interface CautionGiven {
 const cautionOf = ({ dryRun = false, yes, deleteSchemas }: CautionGiven) => ({
   dryRun,
   deleteSchemas,
-  ask: confirmationOnTerminal(yes),
+  ask: confirmation(yes),
   askToFree: optionalConfirmation(yes),
   warn: note,
 });

@@ -12,7 +12,7 @@ import { retryFor } from "../../client/cluster/retry.js";
 import * as topics from "../../tools/cluster/topics.js";
 import { type ClusterOptions, connectOptionsOf, runUnconnected, inWorld } from "../run-cluster-command.js";
 import { addresses, INT32_MAX, wholeNumber } from "../../tools/common/parse-option-values.js";
-import { confirmationOnTerminal } from "../output/confirm.js";
+import { confirmation } from "../output/confirm.js";
 import { openClientFile } from "../connect/apply-client-config-file.js";
 import { containerBroker } from "../connect/container-default-broker.js";
 import { note } from "../output/stderr-messages.js";
@@ -97,7 +97,7 @@ export function kafkaTopics(given: readonly string[]): Promise<void> {
           client,
           name,
           { partitions: size.partitions },
-          { dryRun: false, ask: confirmationOnTerminal(true) },
+          { dryRun: false, ask: confirmation(true) },
         )
       ).text;
     }

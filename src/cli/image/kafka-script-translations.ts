@@ -55,7 +55,7 @@ const ENTITIES: readonly string[] = ["topic", "broker", "group"];
 export const CONFIGS: Script = {
   syntax: {
     valued: ["entity-type", "entity-name", "add-config", "delete-config", ...ENTITIES],
-    // Kafka has no --yes, but Kontiki's error suggests it if a broker setting would delete records.
+    // Kafka has no --yes, but Kontiki's error suggests it if a setting would delete records.
     flags: ["alter", "describe", "all", "entity-default", "broker-defaults", "yes"],
     instead: "kontiki topics, kontiki brokers, kontiki users or kontiki quotas",
   },

@@ -9,7 +9,7 @@ import { printLine } from "./stderr-messages.js";
 /** @param yes the --yes option, which skips the prompt */
 export const confirmation = (yes: boolean | undefined): Ask => (yes === true ? () => Promise.resolve(true) : typedYes);
 
-/** Prompts only on a terminal. For commands that were released without a prompt, so that scripts keep working. */
+/** Prompts only on a terminal. For `topics delete`, whose name already says what a script wants. */
 export const confirmationOnTerminal = (yes: boolean | undefined): Ask =>
   confirmation(yes === true || standardInput().kind !== "typed");
 

@@ -160,8 +160,8 @@ export function alterAfterAsking(
 type Settings = readonly SettingChange[];
 
 /**
- * Returns the data loss that the new topic settings would cause. Reports no record loss if the user may alter the
- * configs but not describe them, so that the change is not blocked.
+ * Returns the data loss that the new topic settings would cause. A user who may alter the configs but not describe
+ * them must confirm any change of the retention.
  */
 async function lossesBy(cluster: ClusterClient, name: string, settings: Settings) {
   const config = settings
@@ -172,7 +172,8 @@ async function lossesBy(cluster: ClusterClient, name: string, settings: Settings
   const state = await nullOnError(observe(cluster.first, { configsOf: (topic) => topic === name, ...nothingElse }));
   const topics = [{ line: 1, name, partitions: null, replicas: null, config }];
   const file: ClusterFile = { topics, groups: [], users: [], acls: [], quotas: [], settings: [] };
-  const losses = state === null ? [] : await lossesOf(cluster, risksOf(file, state));
+  const unknown = { message: `this change may delete records of ${name}, whose settings could not be read` };
+  const losses = state === null ? [unknown] : await lossesOf(cluster, risksOf(file, state));
   const schemas = await schemaLossOf(cluster, file, state);
   return { records: losses.map(({ message }) => message), schemas: schemas?.message ?? null };
 }
