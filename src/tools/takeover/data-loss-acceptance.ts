@@ -44,6 +44,11 @@ const CAUSES = {
     what: "Kontiki does not support delegation tokens, so clients that use them cannot authenticate",
     fix: "Give those clients a password or a certificate, and expire the tokens in Kafka",
   },
+  "unserved-schemas": {
+    kind: "schemas",
+    what: "the schema registry uses features that Kontiki's registry does not support",
+    fix: "Remove them from the registry, or keep running it instead of enabling Kontiki's. In that case, accepting loses nothing, because all records of the topic are migrated",
+  },
   "deleted-early": {
     kind: "retention",
     what: "the retention in this node's settings has deleted records that Kafka had kept for longer",

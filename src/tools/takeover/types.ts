@@ -194,6 +194,8 @@ export interface LogInventory {
   readonly pendingMarkers?: readonly PendingMarker[];
   /** For `__consumer_offsets` only: the number of groups with offsets or members in this partition. */
   readonly groups?: number;
+  /** For `_schemas` only: the features that Kontiki's registry does not serve. */
+  readonly unservedSchemas?: readonly string[];
 }
 
 export interface OpenTransaction {

@@ -76,7 +76,7 @@ export interface WalkedLog {
   readonly epochs: LeaderEpochCache;
   readonly maySkim: boolean;
   readonly producers: ProducerReplay;
-  readonly records: CoordinatorRecords | null;
+  readonly records: Pick<CoordinatorRecords, "add"> | null;
 }
 
 export class BatchScanner {
@@ -90,8 +90,6 @@ export class BatchScanner {
   readonly wrongIndexes: Rejection[] = [];
   /** The causes of `rejection` and `wrongIndexes`, without remedies. */
   readonly problems: string[] = [];
-  /** The total size of the segments that even a quick scan must read entirely. */
-  scanBytes = 0;
   readonly #audit: IndexAudit;
   /** The offset after the last gap in the log, or 0 if there is no gap. */
   gapsEnd = 0;
@@ -116,7 +114,6 @@ export class BatchScanner {
         maySkim && file.isSwap !== true && (depth === "full" || !isRecovered)
           ? await skimSegment(this.walking, file, { ...this.log, following, isNearEnd: later < NEAR_END_BYTES })
           : null;
-      if (isRecovered ? !(isRunning && maySkim) : skimmed === null) this.scanBytes += file.bytes;
       this.#audit.begin(skimmed);
       const { reason, position } =
         skimmed !== null && depth === "quick"

@@ -14,7 +14,7 @@ const BYTES_PER_SECOND = 125 * 1024 * 1024;
 export function downtimeNote(logs: readonly FoundLog[], needs: readonly DiskNeeds[], isRunning: boolean): string {
   const files = needs.reduce((sum, one) => sum + one.files + one.links, 0);
   const copied = needs.reduce((sum, one) => sum + one.copiedBytes, 0);
-  const read = logs.reduce((sum, { scanBytes }) => sum + scanBytes, 0);
+  const read = logs.reduce((sum, { inventory }) => sum + inventory.bytes, 0);
   const seconds = Math.ceil((START_MS + files * FILE_MS) / 1000 + (read + 2 * copied) / BYTES_PER_SECOND);
   return `estimated downtime of this node after ${isRunning ? "a clean shutdown" : "the shutdown"}: ${durationText(seconds * 1000)}, to create ${counted(files, "file")}, read ${sizeText(read)} and copy ${sizeText(copied)} at ${sizeText(BYTES_PER_SECOND)}/s`;
 }

@@ -16,6 +16,7 @@ import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
 import { NO_UUID, uuid } from "../../../platform/base/branded-id-types.js";
 import type { DiskEntry } from "../../../platform/world/disk.js";
 import { initCodecs } from "../../../protocol/records/compression-codecs.js";
+import { SCHEMAS_TOPIC } from "../../../protocol/schemas/schemas-topic-name.js";
 import type { Findings, LogInventory, Rejection } from "../types.js";
 import { WARNING } from "../warning-marker-phrases.js";
 import { CoordinatorRecords } from "./coordinator-records.js";
@@ -24,6 +25,7 @@ import { withPlainLines, type KafkaCheckpoints } from "./kafka-directory.js";
 import { BatchScanner, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./batch-scanner.js";
 import { ProducerReplay } from "./producer-replay.js";
 import { shortLog, unreadableTopicId, unrecovered } from "./blocking-log-errors.js";
+import { SchemaRecords } from "./schema-records.js";
 import { filesOf, segmentFiles } from "./segment-files.js";
 
 export interface FoundLog extends Findings {
@@ -36,8 +38,6 @@ export interface FoundLog extends Findings {
   readonly linkedTo: number;
   /** Problems with the log's batches or indexes. Each is also reported in `refusals`. */
   readonly problems: readonly string[];
-  /** The total size of the segments that even a quick scan must read entirely. */
-  readonly scanBytes: number;
   readonly hasGaps: boolean;
   /** The end of the last gap or the cleaner's checkpoint, whichever is higher. 0 if the log was never compacted. */
   readonly compactedTo: number;
@@ -76,7 +76,7 @@ export async function scanLog(
   const highWatermark = Math.max(start, checkpoints.highWatermarks.get(key) ?? 0);
   const snapshots = filesOf(directory, entries, "snapshot");
   const producers = new ProducerReplay(walking.disk, { snapshots, first, highWatermark });
-  const records = CoordinatorRecords.of(topic);
+  const records = topic === SCHEMAS_TOPIC ? new SchemaRecords() : CoordinatorRecords.of(topic);
   if (records !== null) await initCodecs();
   const epochFile = read(EPOCH_CHECKPOINT);
   const kafkasEpochs = epochFile === null ? null : LeaderEpochCache.decode(epochFile);
@@ -154,7 +154,6 @@ export async function scanLog(
     // A follower's high watermark lags even after a clean shutdown, but it rarely has to truncate then.
     linkedTo: stoppedCleanly || walking.isRunning === true ? end : Math.min(highWatermark, end),
     problems: walk.problems,
-    scanBytes: walk.scanBytes,
     hasGaps: walk.gapsEnd > start,
     compactedTo: Math.min(end, Math.max(walk.gapsEnd, cleanedTo)),
     files: [

@@ -1,4 +1,4 @@
-/** Reads the batches that the takeover has skipped, while Kafka's files still exist. */
+/** Reads all batches before Kafka's files are deleted. A takeover by a version before 0.7.0 has skipped most of them. */
 import type { World } from "../../../platform/world/world.js";
 import type { OnProgress } from "../types.js";
 import { scanDirectory } from "./scan-directory.js";

@@ -69,6 +69,10 @@ export function decidePlan(given: readonly NodeInventory[], options: PlanOptions
   const topics = isDryRun ? planned : withMissingMarkers({ cluster, found }, planned, findings);
   const retention = firstRetention(found, topics, settings, nowMs, findings);
   checkLeftBehind(cluster, without, findings);
+  for (const { topic, unservedSchemas = [] } of inventories.flatMap(({ folders }) =>
+    folders.flatMap(({ logs }) => logs),
+  ))
+    for (const detail of unservedSchemas) findings.lose({ cause: "unserved-schemas", subject: topic, detail });
   findings.include(decideLosses(findings.losses, options.acceptLoss ?? [], "takeover"));
   warnBeforeRestart(topics, findings);
 

@@ -108,10 +108,9 @@ export async function scanNode(
   const stamp = await filesStamp(world.disk, setup);
   const cluster = await attempt(() => readCluster(world, setup, options));
   if (cluster !== null) rejections.push(...unnamedVoters(setup, cluster, options.without));
-  // The takeover is downtime for clients, so only a dry run reads every batch.
-  const how: ScanOptions = { depth: isDryRun ? "full" : "quick", isRunning: running.refusals.length > 0 };
+  const how: ScanOptions = { depth: "full", isRunning: running.refusals.length > 0 };
   const directories = (await attempt(() => scanDirectories(world, setup, options, how))) ?? [];
-  const disks = await directoryFindings(world, setup, directories, how);
+  const disks = await directoryFindings(world, setup, directories, { ...how, isDryRun });
   rejections.push(...disks.refusals);
   const inventory: NodeInventory = {
     nodeId: setup.nodeId,
@@ -178,7 +177,7 @@ async function directoryFindings(
   world: World,
   setup: TakeoverSetup,
   scannedDirectories: readonly ScannedTarget[],
-  { depth, isRunning = false }: ScanOptions,
+  { isDryRun, isRunning = false }: ScanOptions & { readonly isDryRun: boolean },
 ): Promise<Findings> {
   const directories = [];
   const rejections = [...rejectionsAcross(scannedDirectories.map(({ found }) => found))];
@@ -194,7 +193,7 @@ async function directoryFindings(
   const notes = [...space.notes];
   const allNeeds = directories.map(({ needs }) => needs);
   const logs = scannedDirectories.flatMap(({ found }) => found.logs);
-  if (depth === "full" && scannedDirectories.length > 0) notes.push(downtimeNote(logs, allNeeds, isRunning));
+  if (isDryRun && scannedDirectories.length > 0) notes.push(downtimeNote(logs, allNeeds, isRunning));
   return { refusals: rejections, notes };
 }
 

@@ -9,6 +9,7 @@ import type { Machine } from "../../../../src/testing/sim-host/machine.js";
 export const CLUSTER_ID = "Nap71sKafkaClusterIdAA";
 export const TOPIC = "orders";
 export const TOPIC_ID = uuid("T3JkZXJzVG9waWNJZDAwMA");
+const SCHEMAS_ID = uuid("U2NoZW1hc1RvcGljSWQwMA");
 const EPOCH = 2;
 /** Each log has a closed segment, which is linked, and an active one. */
 const SEGMENT_RECORDS = 2;
@@ -23,6 +24,8 @@ export interface KafkaNode {
   readonly clusterId?: string;
   /** Makes the topic tiered, which a takeover rejects. */
   readonly isTiered?: boolean;
+  /** Adds an empty `_schemas` with the replicas of partition 0. */
+  readonly hasSchemas?: boolean;
 }
 
 export const valueAt = (partition: number, offset: number): string => `record ${offset} of ${partition}`;
@@ -57,25 +60,33 @@ export function writeKafka({ disk, clock }: Machine, node: KafkaNode): void {
       write(`${log}/${segment(SEGMENT_RECORDS)}`, concatBytes(batches.slice(SEGMENT_RECORDS)));
     }
   }
+  if (node.hasSchemas === true)
+    write(`${folders[0]}/_schemas-0/partition.metadata`, `version: 0\ntopic_id: ${SCHEMAS_ID}`);
   const metadata = metadataRecords(node).map((value, offset) => batch(offset, value));
   write(`${folders[0]}/__cluster_metadata-0/${segment(0)}`, concatBytes(metadata));
 }
 
-function metadataRecords({ replicas, isTiered = false }: KafkaNode): readonly Uint8Array[] {
+function metadataRecords({ replicas, isTiered = false, hasSchemas = false }: KafkaNode): readonly Uint8Array[] {
   const framed = (type: number, { parts }: Encoded) => concatBytes([Uint8Array.of(1, type, 0), ...parts]);
   const key = new Uint8Array(32).fill(7);
   const credential = { name: "alice", mechanism: 1, salt: key, storedKey: key, serverKey: key, iterations: 4096 };
   const tiered = { resourceType: 2, resourceName: TOPIC, name: "remote.storage.enable", value: "true" };
-  const partition = (ids: readonly number[], partitionId: number) => {
+  const partition = (ids: readonly number[], partitionId: number, topicId = TOPIC_ID) => {
     const state = { replicas: ids, isr: ids, removingReplicas: [], addingReplicas: [], leader: ids[0] ?? -1 };
     const epochs = { leaderEpoch: EPOCH, partitionEpoch: 5 };
-    return framed(3, kraft.PartitionRecord.encode({ partitionId, topicId: TOPIC_ID, ...state, ...epochs }, 0));
+    return framed(3, kraft.PartitionRecord.encode({ partitionId, topicId, ...state, ...epochs }, 0));
   };
   return [
     framed(12, kraft.FeatureLevelRecord.encode({ name: "metadata.version", featureLevel: 21 }, 0)),
     framed(11, kraft.UserScramCredentialRecord.encode(credential, 0)),
     framed(2, kraft.TopicRecord.encode({ name: TOPIC, topicId: TOPIC_ID }, 0)),
-    ...replicas.map(partition),
+    ...replicas.map((ids, index) => partition(ids, index)),
+    ...(hasSchemas
+      ? [
+          framed(2, kraft.TopicRecord.encode({ name: "_schemas", topicId: SCHEMAS_ID }, 0)),
+          partition(replicas[0] ?? [], 0, SCHEMAS_ID),
+        ]
+      : []),
     ...(isTiered ? [framed(4, kraft.ConfigRecord.encode(tiered, 0))] : []),
   ];
 }
