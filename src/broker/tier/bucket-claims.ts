@@ -2,11 +2,12 @@
  * The claims in the bucket, by which two clusters that use the same objects notice each other. A claim is committed
  * before it is written, so a listed claim that later metadata lacks is another cluster's.
  */
-import { ownedPrefixes, type TierTable } from "../../controller/metadata/tier-table.js";
+import { clusterKeyOf, ownedPrefixes, type TierTable } from "../../controller/metadata/tier-table.js";
 import { toHex } from "../../platform/base/bytes.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
 import { type Bucket, storeError } from "./bucket.js";
 import type { RoundOutcome } from "./cleaner-state.js";
+import { findHeld, type HeldGenerations, renewHolds } from "./restore-holds.js";
 import { unlessLost } from "./restore/search-bucket.js";
 
 const COMMIT_MS = 5_000;
@@ -70,6 +71,20 @@ export class BucketClaims {
     if (foreign.length === 0) return { is: "uncontested", writeError: await replace() };
     await replace().catch(storeError);
     return { is: "contested", claims: foreign };
+  }
+
+  renewHolds(): Promise<void> {
+    return renewHolds(this.bucket, this.#ownPath, this.coordination.image.tiers, this.delayMs());
+  }
+
+  /** What other clusters have restored, and still need. */
+  findHeld(): Promise<HeldGenerations> {
+    const owned = new Set([this.#ownPath, ...claimPaths(this.coordination.image.tiers)]);
+    return findHeld(this.bucket, owned, this.delayMs());
+  }
+
+  get #ownPath(): string {
+    return claimPath(`${clusterKeyOf(this.coordination.image.clusterId)}/`);
   }
 
   /** The longest deletion delay that the claims state. Those of 0.5.0 state none. Null if one has been removed. */

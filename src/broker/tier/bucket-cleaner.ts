@@ -59,6 +59,11 @@ export class BucketCleaner {
     return unconfirmedError(this.#state);
   }
 
+  /** Why this broker may not look for the holds of restored clusters, which suspends deletion, or null. */
+  get holdsError(): string | null {
+    return this.#isActive() ? this.#sweeper.holdsError : null;
+  }
+
   onImage(): void {
     const { coordination, nodeId } = this.parts;
     const { image } = coordination;
@@ -119,6 +124,7 @@ export class BucketCleaner {
     const outcome = await this.#claims.renew(this.#isActive).catch(storeError);
     this.#on({ is: "round", tiers, outcome: outcome instanceof ObjectStoreError ? { is: "failed" } : outcome });
     this.#sweeper.onRound(decideObjectDeletion(this.#state));
+    if (this.#isActive()) await this.#claims.renewHolds().catch(storeError);
     if (this.#isActive()) await this.sources.watch(this.parts.coordination.image.tiers).catch(storeError);
     this.#task.ask();
   }

@@ -1,7 +1,14 @@
 /** The only code that deletes a partition's objects. The cleaner decides when, and by which metadata. */
 import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
-import { alignmentMarker, rowOf, type TierRow, type TierTable } from "../../controller/metadata/tier-table.js";
+import {
+  alignmentMarker,
+  ownedPrefixes,
+  rowOf,
+  type TierRow,
+  type TierTable,
+} from "../../controller/metadata/tier-table.js";
 import { assert } from "../../platform/base/assert.js";
+import { ObjectStoreError } from "../../platform/world/object-store.js";
 import type { ReplicaManagerParts } from "../replication/replica-manager-dependencies.js";
 import type { BucketClaims } from "./bucket-claims.js";
 import { type Bucket, storeError } from "./bucket.js";
@@ -9,6 +16,7 @@ import { ROUNDS_PER_DELAY } from "./cleaner-state.js";
 import { findGarbage, isReferenced, sweptBelow } from "./find-garbage.js";
 import { generationOf, parseKey } from "./object-formats.js";
 import { RemoteLog } from "./remote-log.js";
+import type { HeldGenerations } from "./restore-holds.js";
 import { unlessLost } from "./restore/search-bucket.js";
 
 /** Unchanged partitions are swept this often, for writes of a stale leader that arrived late. A day by default. */
@@ -29,12 +37,17 @@ function awaitsAlignment(image: MetadataImage, prefix: string): boolean {
 /** A claim of the sources adds objects that no sweep has seen. */
 const sweptKey = ({ path, inherited }: RemoteLog) => `${path}${inherited.length}`;
 
+const prefixOf = (path: string) => path.replace(/\/\d+\/$/, "");
+
 export class BucketSweeper {
+  /** Why the bucket has denied the latest search for holds, or null. */
+  holdsError: string | null = null;
   /** A sweep that was stopped never resumes, because a restore may have adopted its garbage meanwhile. */
   #state: "idle" | "sweeping" | "stopping" = "idle";
   /** By partition: the row of its last complete sweep. */
   readonly #swept = new Map<string, Pick<TierRow, "manifest" | "start"> & { readonly below: number }>();
   readonly #emptySweeps = new Map<string, number>();
+  #held: HeldGenerations = new Map();
   #rounds = 0;
 
   constructor(
@@ -65,6 +78,7 @@ export class BucketSweeper {
 
   async #sweep({ topics, tombstones }: TierTable): Promise<void> {
     this.#state = "sweeping";
+    if (!(await this.#readHolds())) this.stop();
     for (const [prefix] of tombstones.entries())
       if (this.#mayDelete) await this.#sweepTombstone(prefix).catch(storeError);
     for (const [topicId, { prefix, rows, sources }] of topics.entries())
@@ -79,13 +93,41 @@ export class BucketSweeper {
     this.#state = "idle";
   }
 
+  /** @returns false if the holds are unknown */
+  async #readHolds(): Promise<boolean> {
+    const held = await this.claims.findHeld().catch(storeError);
+    this.holdsError =
+      held instanceof ObjectStoreError && held.code === "denied"
+        ? `nothing is deleted until the broker may list and read all of remote.log.storage.url, where it looks for restored clusters: ${held.message}`
+        : null;
+    if (held instanceof ObjectStoreError) return false;
+    if ([...this.#held].some(([path, generation]) => (held.get(path) ?? 0) < generation)) this.#swept.clear();
+    const { topics, tombstones } = this.coordination.image.tiers;
+    const added = new Set([...held.keys()].filter((path) => !this.#held.has(path)).map(prefixOf));
+    const own = new Set([...topics.values()].flatMap(ownedPrefixes));
+    const prefixes = [...added].filter((prefix) => own.has(prefix) || tombstones.get(prefix) !== undefined);
+    if (prefixes.length > 0)
+      this.bucket.world.logger.warn(
+        { prefixes },
+        "another cluster has restored these topics, so the objects that it has inherited are not deleted: if it is a rehearsal, delete its topics afterwards",
+      );
+    this.#held = held;
+    return true;
+  }
+
+  #isHeld(key: string): boolean {
+    const nameAt = key.lastIndexOf("/") + 1;
+    return generationOf(key.slice(nameAt)) <= (this.#held.get(key.slice(0, nameAt)) ?? -1);
+  }
+
   async #sweepPartition(topicId: string, remote: RemoteLog, row: TierRow, below: number): Promise<void> {
     if (row.manifest === null) return;
     // The committed start may be higher than the manifest's, and a full bucket accepts no new manifest.
     const manifest = { ...(await remote.read(row.manifest, "manifest")), row };
     if ((await this.#remove(keysOf(remote.objectsAfterRestore()))) === null) return;
     const isSpared = (key: string) => this.#isAdopted(topicId, remote, row, parseKey(key)?.id ?? "");
-    if ((await this.#remove(findGarbage(remote, manifest, below), isSpared)) !== null)
+    const first = (this.#held.get(remote.path) ?? -1) + 1;
+    if ((await this.#remove(findGarbage(remote, manifest, below, first), isSpared)) !== null)
       this.#swept.set(sweptKey(remote), { manifest: row.manifest, start: row.start, below: sweptBelow(manifest) });
   }
 
@@ -100,7 +142,7 @@ export class BucketSweeper {
 
   async #sweepTombstone(prefix: string): Promise<void> {
     const tombstone = this.coordination.image.tiers.tombstones.get(prefix);
-    if (tombstone === undefined) return;
+    if (tombstone === undefined || [...this.#held.keys()].some((path) => prefixOf(path) === prefix)) return;
     const count = await this.#remove(keysOf(this.bucket.list(`${prefix}/`)));
     // The count starts again until all replicas are in sync, which gives their leader time to align them.
     const isAwaited = typeof tombstone === "number" && awaitsAlignment(this.coordination.image, prefix);
@@ -125,6 +167,7 @@ export class BucketSweeper {
     };
     for await (const key of keys) {
       assert(parseKey(key) !== null, "unknown objects are never deleted");
+      if (this.#isHeld(key)) continue;
       if (batch.push(key) === CONCURRENT_REMOVALS && !(await flush())) return null;
     }
     return (await flush()) ? count : null;

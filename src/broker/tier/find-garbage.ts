@@ -7,10 +7,16 @@ import type { RemoteLog } from "./remote-log.js";
  * @param manifest with the committed row in place of its own, so that segments expire without a new manifest
  * @param sweptBelow an earlier sweep has left only segments and pages below this generation. Segments expire in
  *   order, so the listing skips from the first live one to this generation.
+ * @param first earlier generations are not listed
  */
-export async function* findGarbage(remote: RemoteLog, manifest: Manifest, sweptBelow: number): AsyncGenerator<string> {
+export async function* findGarbage(
+  remote: RemoteLog,
+  manifest: Manifest,
+  sweptBelow: number,
+  first = 0,
+): AsyncGenerator<string> {
   let firstLive = Infinity;
-  for (const from of [0, sweptBelow]) {
+  for (const from of [first, sweptBelow]) {
     let skips = false;
     for await (const { id, kind, key } of remote.objects(from)) {
       const generation = generationOf(id);

@@ -84,6 +84,12 @@ export interface Documents {
   readonly state: Uint8Array;
 }
 
+/** A restored cluster needs the objects under `path` up to this generation. See restore-holds.ts. */
+export interface Hold {
+  readonly path: string;
+  readonly generation: number;
+}
+
 /** Names sort by generation. */
 export const generationPrefix = (generation: number): string => String(generation).padStart(12, "0");
 export const generationOf = (id: string): number => Number.parseInt(id, 10);
@@ -133,7 +139,7 @@ export function cutSegment<T extends Span>(segment: T, end: number): T {
 /** The checksum covers the key, so that an object is never mistaken for another. */
 const checksumOf = (key: string, bytes: Uint8Array) => crc32c(bytes.subarray(4), crc32c(Buffer.from(key)));
 
-export function encodeDocument(key: string, value: Documents[keyof Documents]): Uint8Array {
+export function encodeDocument(key: string, value: Documents[keyof Documents] | readonly Hold[]): Uint8Array {
   const bytes = concatBytes([Uint8Array.of(0, 0, 0, 0, VERSION), packr.pack(value)]);
   asBuffer(bytes).writeUInt32BE(checksumOf(key, bytes));
   return bytes;

@@ -122,6 +122,8 @@ export class TieredStorage implements Tier {
     if (store === null && this.parts.coordination.image.tiers.topics.size > 0)
       problems.push({ code: "no-bucket", detail: "remote.log.storage.url is not set" });
     if (store !== null && lastingError !== null) problems.push({ code: "bucket-failing", detail: lastingError });
+    else if (this.cleaner.holdsError !== null)
+      problems.push({ code: "bucket-failing", detail: this.cleaner.holdsError });
     if (claim !== undefined)
       problems.push({ code: "foreign-claim", detail: `the bucket has the foreign claim ${claim}` });
     if (this.cleaner.claimError !== null) problems.push({ code: "claim-failing", detail: this.cleaner.claimError });

@@ -97,7 +97,7 @@ function adviceFor(problem: TierProblem, { offer, lastResort }: Adviser): string
     case "claim-failing":
       return `if the bucket is full, lower the retention or delete topics, and run ${lastResort("kontiki tier free")} to confirm that no clone of this cluster uses the objects. Otherwise, ${check}`;
     case "source-running":
-      return "it deletes the records that expire there, which the restored topics then lose too. This is expected in a rehearsal. Otherwise, stop that cluster permanently, and revoke its access to the bucket. Never delete its topics: that deletes the restored records too";
+      return "this is expected in a rehearsal. Otherwise, stop that cluster permanently. It keeps the objects that the restored topics have inherited, unless it runs a version before 0.7.0";
     case "foreign-claim":
       if (problem.detail === UNCLAIMED_INHERITANCE)
         return `this is expected after a restore. If the old cluster will never run again, run ${lastResort("kontiki tier claim")}. Never claim in a rehearsal`;

@@ -15,6 +15,7 @@ export interface RestoredTopic {
   created?: TierReports["create"];
   partitions: readonly StoredPartition[];
   readonly errors: string[];
+  /** The omitted segments, which fail the command although the rest is restored. */
   readonly warnings: string[];
 }
 
@@ -26,11 +27,11 @@ const NOT_RESTORED: readonly string[] = [
 ];
 
 const INHERITED =
-  "A created topic reads the stored objects where they are, and writes only under this cluster's prefix. Their cluster does not notice the restore: whenever it runs, its retention or the deletion of its topic also deletes the restored records. Unless this is a rehearsal, stop that cluster permanently, revoke its access to the bucket, and never delete its topics.";
+  "A created topic reads the stored objects where they are, and writes only under this cluster's prefix. If their cluster runs 0.7.0 or later, it keeps them until this cluster no longer needs them, or has been stopped for a week. After a rehearsal, delete the restored topics.";
 
-/** Not an error, because a cluster that stops during an upload leaves the same objects as a lost manifest. */
+/** Does not prevent the restore, because a cluster that stops during an upload leaves the same objects. */
 export const unlistedWarning = (prefix: string, { partition, unlistedEnd = 0 }: StoredPartition): string =>
-  `${prefix}/${partition}/ has segments up to offset ${unlistedEnd - 1} that no usable manifest lists, so a restore omits them. Unless their upload was interrupted, the newest manifest is lost: put it back, and restore again before producers start`;
+  `${prefix}/${partition}/ has segments up to offset ${unlistedEnd - 1} that no usable manifest lists, so a restore omits them. If the newest manifest is lost, put it back, and restore again before producers start. If their upload was interrupted, continue without them, and add --discard to "kontiki tier claim"`;
 
 export function repairObstacles({ topic, partitions }: RestoredTopic): readonly string[] {
   const diverged = partitions.flatMap(({ state, partition }) => (state === "diverged" ? partition : []));
@@ -64,8 +65,7 @@ function topicText(report: RestoredTopic, dryRun: boolean): string {
         (line) => `partition ${partition}: ${line}`,
       ),
     ),
-    ...warnings.map((warning) => `warning: ${warning}`),
-    ...errors.map((error) => `error: ${error}`),
+    ...[...warnings, ...errors].map((error) => `error: ${error}`),
   ].join("\n");
 }
 

@@ -68,7 +68,9 @@ export async function restoreTieredTopics(
     topics.push(report);
   }
   const dryRun = options.dryRun === true;
-  const isIntact = topics.every(({ errors, partitions }) => errors.length === 0 && !partitions.some(hasProblems));
+  const isIntact = topics.every(
+    ({ errors, warnings, partitions }) => errors.length + warnings.length === 0 && !partitions.some(hasProblems),
+  );
   return {
     text: restoreText(topics, dryRun),
     data: { dryRun, isVerified: isIntact && !dryRun, topics },

@@ -41,7 +41,7 @@ test("a trial restore can write, expire and delete a topic without changing the 
   const changesSource = ({ op, key }: { op: string; key: string }) =>
     key.startsWith(clusterOf(prefix)) && (op === "put" || op === "remove");
   stage.bucket.inject({ outage: "deny", when: changesSource });
-  const warning = expect.stringMatching(/revoke its access to the bucket, and never delete its topics/) as string;
+  const warning = expect.stringMatching(/After a rehearsal, delete the restored topics/) as string;
   expect(await restore(stage)).toMatchObject({ exitCode: 0, text: warning });
   expect(stage.image.featureLevel).toBe(8);
   await uploaded(stage, 9);
@@ -120,18 +120,19 @@ const without = ({ objects, later }: { objects: Objects; later: Objects }, ...su
   ...objects,
   ...later.filter(([key]) => !suffixes.some((suffix) => key.endsWith(suffix))),
 ];
-const UNLISTED = expect.stringMatching(/warning: .*\/0\/ has segments up to offset 15 /) as string;
+const UNLISTED = expect.stringMatching(/error: .*\/0\/ has segments up to offset 15 /) as string;
 
 test.each(["missing", "corrupt"])(
-  "segments whose manifest is %s are reported, and deleted only if they are discarded",
+  "segments whose manifest is %s fail the restore, and are deleted only if they are discarded",
   async (fault) => {
     const lost = await lostCluster();
     const stage = await newCluster(2, without(lost, ".manifest"));
     const isCorrupt = fault === "corrupt";
     for (const [key] of isCorrupt ? lost.later : [])
       if (!stage.bucket.objects.has(key)) upload(stage, [[key, new Uint8Array(9)]]);
-    expect(await restore(stage, { allowMissing: isCorrupt })).toMatchObject({ text: UNLISTED });
-    expect(await restore(stage)).toMatchObject({ exitCode: 0, text: UNLISTED });
+    expect(await restore(stage, { allowMissing: isCorrupt })).toMatchObject({ exitCode: 1, text: UNLISTED });
+    expect(await restore(stage)).toMatchObject({ exitCode: 1, text: UNLISTED });
+    expect(await stage.read()).toEqual(range(0, 8));
     await uploaded(stage, 13);
     await stage.sim.sleep(2 * DELAY_MS);
     await expect(claim(stage)).rejects.toThrow(/t-0 .*no usable manifest.*--discard/);
@@ -145,7 +146,7 @@ test.each(["missing", "corrupt"])(
 
 test("an interrupted upload without a complete segment needs no --discard", async () => {
   const stage = await newCluster(2, without(await lostCluster(), ".manifest", ".log"));
-  expect(await restore(stage)).toMatchObject({ exitCode: 0, text: expect.not.stringContaining("warning") as string });
+  expect(await restore(stage)).toMatchObject({ exitCode: 0, text: expect.not.stringContaining("error") as string });
   await stage.sim.sleep(2 * DELAY_MS);
   expect(await claim(stage)).toMatchObject({ data: { isClaimed: true } });
 });
@@ -159,7 +160,7 @@ test("segments without a manifest under a topic's own prefix need --discard, unl
   await expect(claim(stage)).rejects.toThrow(/t-0 .*no usable manifest.*--discard/);
   stage.bucket.inject({ outage: "deny", when: ({ op, key }) => op === "put" && key.endsWith(".manifest") });
   await stage.write(8);
-  expect((await restore(stage)).text).not.toContain("warning");
+  expect((await restore(stage)).text).not.toContain("has segments up to");
 });
 
 test("a trial restore's longer log in the bucket is never mistaken for the original topic's", async () => {

@@ -10,8 +10,10 @@ import { assert } from "../../../platform/base/assert.js";
 import { ObjectStoreError } from "../../../platform/world/object-store.js";
 import { FAMILY_LENGTH, familyOf, type TierReports } from "../../../protocol/wire/internal/restore-tier-reports.js";
 import type { RestoreTierRequest } from "../../../protocol/wire/internal/restore-tier-api.js";
+import { claimPath } from "../bucket-claims.js";
 import type { Manifest, TopicDescription } from "../object-formats.js";
 import { RemoteLog } from "../remote-log.js";
+import { holdsOf, writeHolds } from "../restore-holds.js";
 import type { TieredStorage } from "../tiered-storage.js";
 import { writeRestored } from "./restored-manifest.js";
 import { presentStart } from "./verify-manifest.js";
@@ -63,6 +65,9 @@ export async function restoreTopic(
   while (left.length > 0) rows.push(...(await Promise.all(left.splice(0, CONCURRENT_PARTITIONS).map(restoredRow))));
   const { newest, nextProducerId } = seen;
   assert(newest !== null, "a restored topic has a manifest");
+  const holds = rows.flatMap((row, partition) => holdsOf(partition, row));
+  // This cluster may stop before its cleaner's next round.
+  if (!validateOnly) await writeHolds(bucket, claimPath(prefix), holds);
   const settings = restoredSettings(newest.topic, effectiveTopicSettings(coordination.image, name, defaults));
   for (const config of request.configs) settings.set(config.name, config.value);
   const replicas = request.replicationFactor > 0 ? request.replicationFactor : newest.topic.replicationFactor;

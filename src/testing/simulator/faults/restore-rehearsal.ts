@@ -8,6 +8,7 @@ import { withClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { writeRecord } from "../../../client/producer/write-record.js";
+import { clusterKeyOf } from "../../../controller/metadata/tier-table.js";
 import type { World } from "../../../platform/world/world.js";
 import type { RestoredTopic } from "../../../tools/tier/format-restore-report.js";
 import { restoreTieredTopics } from "../../../tools/tier/restore-tiered-topics.js";
@@ -19,6 +20,8 @@ import { drawn, type FaultContext, type FaultInjector } from "./fault-context.js
 const RETRY_MS = 500;
 const REQUEST_MS = 10_000;
 const RECORDS = 4;
+/** A write of the killed node has taken effect by then, even if it was both delayed and late. */
+const LAST_WRITE_MS = 10_000;
 
 export const restoreRehearsal: FaultInjector = {
   effects: ["restored"],
@@ -36,8 +39,17 @@ export const restoreRehearsal: FaultInjector = {
     };
     node.start();
     const world = machine.start({ name: "client" }).world({ role: "client" });
-    world.clock.soon(() => world.own(new Rehearsal(stage, world, name).run(), "rehearsing a restore"));
-    stage.onEnd(() => machine.crash());
+    const rehearsal = new Rehearsal(stage, world, name);
+    world.clock.soon(() => world.own(rehearsal.run(), "rehearsing a restore"));
+    stage.onEnd(() => {
+      machine.crash();
+      // No run lasts until a hold expires, so the operator removes them.
+      sim.at(sim.nowMs + LAST_WRITE_MS, () => {
+        if (rehearsal.clusterId === null) return;
+        for (const key of sim.bucket.keys(`${clusterKeyOf(rehearsal.clusterId)}/claims/`))
+          sim.bucket.objects.delete(key);
+      });
+    });
   },
 };
 
@@ -55,6 +67,8 @@ function settingsOf(host: string, { settings }: Plan): ReadonlyMap<string, strin
 }
 
 class Rehearsal {
+  clusterId: string | null = null;
+
   constructor(
     private readonly stage: FaultContext,
     private readonly world: World,
@@ -85,19 +99,22 @@ class Rehearsal {
     const id = image?.topic(name)?.id;
     const source = id === undefined ? undefined : image?.tiers.topics.get(id);
     if (source === undefined || [...source.rows.entries()].every(([, row]) => row.end === 0)) return null;
+    this.clusterId ??= (await client.metadata([])).clusterId;
     const config = [
       ["min.insync.replicas", "1"],
       ["segment.ms", "300"],
     ] as const;
     const options = { from: source.prefix, replicas: 1, config, allowMissing: seeded.chance(0.3) };
-    const { data, exitCode } = await withClusterClient(client, (cluster) =>
+    const { data } = await withClusterClient(client, (cluster) =>
       restoreTieredTopics({ cluster, show: () => undefined }, [name], options),
     );
     // The command's report is plain data of this type.
     const [report] = (data as { readonly topics: readonly RestoredTopic[] }).topics;
     run.sim.say(this.host, () => `restore: ${JSON.stringify(report)}`);
     if (report?.action !== "create") return null;
-    if (exitCode === 0) run.onRestored?.emit({ source, partitions: report.partitions });
+    // Unlisted segments fail the command too, but must not excuse a restore that has missed a committed manifest.
+    const isIntact = report.errors.length === 0 && report.partitions.every(({ problems }) => problems.length === 0);
+    if (isIntact) run.onRestored?.emit({ source, partitions: report.partitions });
     return name;
   }
 
