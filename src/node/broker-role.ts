@@ -217,7 +217,7 @@ export async function startBroker(
   await replicas.start(); // must precede registration, which reports any data lost in recovery
   const memoryWatch = watchMemory(world, coordination, () => replicas.heldCount);
   const admission = new RequestAdmission(world, nodeId, coordination);
-  const authorizer = createAuthorizer(world, config.access, coordination, admission);
+  const authorizer = createAuthorizer(world, config, coordination, admission);
   const audit = new AuditTrail(world, coordination);
   const schemas: RegistryRouter = new RegistryRouter(world, {
     nodeId,

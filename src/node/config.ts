@@ -13,11 +13,12 @@ import { exposureOf, type Exposure } from "../protocol/security/unauthenticated-
 import type { ListenerSecurity, SecurityProtocol } from "../protocol/security/listener-security.js";
 import type { BrokerListName } from "../controller/metadata/broker-settings.js";
 import { readQuorum, type Voter } from "./quorum-config.js";
-import { accessConfig } from "./security/authorizer-settings.js";
+import { accessConfig, superUsersOf } from "./security/authorizer-settings.js";
 import { interBrokerListener, listenerProtocols, listenerSecurity } from "./security/listener-security.js";
 import {
   type NodeSecurity,
   nodesOnlyListeners,
+  ownPrincipal,
   readNodeSecurity,
   readPeerTls,
   restrictToNodes,
@@ -43,7 +44,9 @@ export interface BrokerConfig {
   readonly http: Address | null;
   /** Null: there is no authorizer, and everything is allowed. */
   readonly access: AccessConfig | null;
-  /** Set if clients that reach the controllers could change ACLs. */
+  /** Takes a principal such as `User:admin`. Unlike `access`, it also applies without an authorizer. */
+  readonly isSuperUser: (principal: string) => boolean;
+  /** Set if clients could bypass ACLs or authentication at a port for nodes. */
   readonly exposure: Exposure | null;
   readonly settings: Settings;
   /**
@@ -205,9 +208,9 @@ function readAllListeners(settings: Settings, controllerNames: readonly string[]
   return { all, advertised, protocols };
 }
 
-type Listening = Pick<BrokerConfig, "listeners" | "interBrokerListener" | "peerTls">;
+type Listening = Pick<BrokerConfig, "listeners" | "interBrokerListener" | "peerTls" | "isSuperUser">;
 
-const NO_LISTENERS: Listening = { listeners: [], interBrokerListener: "", peerTls: null };
+const NO_LISTENERS: Listening = { listeners: [], interBrokerListener: "", peerTls: null, isSuperUser: () => false };
 
 function readBrokerListeners(
   settings: Settings,
@@ -250,7 +253,12 @@ function readBrokerListeners(
     settings,
     listeners.find((one) => one.name === inner),
   );
-  return { listeners, interBrokerListener: inner, peerTls };
+  const superUsers = superUsersOf(settings);
+  // With mTLS, commands on a node and the chart's backups authenticate with the node's certificate.
+  const isSuperUser = (principal: string) =>
+    superUsers.has(principal) ||
+    listeners.some(({ name, security: { tls } }) => tls !== null && ownPrincipal(settings.of(name), tls) === principal);
+  return { listeners, interBrokerListener: inner, peerTls, isSuperUser };
 }
 
 function readDirectories(

@@ -149,6 +149,13 @@ describe("a listener in kontiki.nodes.only.listeners", () => {
     expect(admitted({ "super.users": "User:CN=node-2,O=Example" })).toEqual(["node-1", "node-2"]);
   });
 
+  test("its own certificate is a super user without an authorizer, like the administrator", () => {
+    const given = { ...RESTRICTED, "kontiki.admin.user": "admin", "kontiki.admin.password": "secret" };
+    const { isSuperUser } = nodeConfig(readSettings(new Map(Object.entries(given))).settings);
+    const names = ["admin", "CN=node-1,O=Example", "CN=alice,O=Example", "alice"];
+    expect(names.filter((name) => isSuperUser(`User:${name}`))).toEqual(names.slice(0, 2));
+  });
+
   test("accepts the node's own subject even if no mapping rule matches it", () => {
     expect(admitted({ "ssl.principal.mapping.rules": "RULE:^CN=(alice),.*$/$1/" })).toEqual(["node-1"]);
   });

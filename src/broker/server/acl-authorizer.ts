@@ -127,14 +127,14 @@ export class AclAuthorizer implements Authorizer {
   }
 }
 
-/** @param access null disables ACLs and allows everything */
+/** @param config `access` is null if ACLs are disabled */
 export function createAuthorizer(
   world: World,
-  access: AccessConfig | null,
+  { access, isSuperUser }: { readonly access: AccessConfig | null } & Required<Pick<Authorizer, "isSuperUser">>,
   coordination: Pick<Coordination, "onImage">,
   admission: Pick<RequestAdmission, "hasJoined">,
 ): Authorizer {
-  if (access === null) return ALLOW_ALL;
+  if (access === null) return { ...ALLOW_ALL, isSuperUser };
   const authorizer = new AclAuthorizer(access, new AuditLog(world), admission);
   coordination.onImage((image, _previous, changes) => authorizer.follow(image, changes));
   return authorizer;

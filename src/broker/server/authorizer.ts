@@ -1,7 +1,7 @@
 /**
  * Access control. Each API checks each resource that a request names, before it uses the resource;
  * test/broker/server/access-table.ts lists the required permissions. Without authorizer.class.name every client may do
- * everything; with it, ACLs decide (acl-authorizer.ts).
+ * everything except read password hashes (password-access.ts); with it, ACLs decide (acl-authorizer.ts).
  */
 import type { Operation, ResourceType } from "../../protocol/security/acl/operation-and-resource-codes.js";
 import type { AclIndex, AclRequest } from "../../protocol/security/acl/acl-index.js";
@@ -40,6 +40,10 @@ export interface Authorizer {
   readonly audit?: AuditLog;
   /** Undefined if ACLs are disabled. */
   readonly rules?: AclIndex;
+  /**
+   * Takes a principal such as `User:admin`. Defined only without ACLs, where it decides who may read password hashes.
+   */
+  readonly isSuperUser?: (principal: string) => boolean;
   /** Must not perform I/O, because it runs for every resource of every request, including Produce and Fetch. */
   allows(who: Requester, operation: Operation, type: ResourceType, name: string): boolean;
   /** May the client do this with at least one resource of that type? (KIP-679) */

@@ -7,6 +7,7 @@ import {
   type Requester,
   type ResourceType,
 } from "./authorizer.js";
+import { mayReadHashes, maySetPassword } from "./password-access.js";
 import { NO_UUID, type Uuid } from "../../platform/base/branded-id-types.js";
 import type { MetadataImage } from "../../controller/metadata/image-interfaces.js";
 import type { SecurityProtocol } from "../../protocol/security/listener-security.js";
@@ -140,6 +141,16 @@ export class RequestContext {
   /** Whether the client is authorized for the operation on at least one resource of this type. */
   mayWithAny(operation: Operation, type: ResourceType): boolean {
     return this.parts.authorizer.allowsAny(this.parts.connection, operation, type);
+  }
+
+  /** Applies in addition to the ACLs. */
+  mayReadHashes(): boolean {
+    return mayReadHashes(this.parts.authorizer, this.connection.principal);
+  }
+
+  /** Applies in addition to the ACLs. */
+  maySetPassword(user: string): boolean {
+    return maySetPassword(this.parts.authorizer, this.connection.principal, user);
   }
 
   /** Lets the connection's next request begin before the response to this one. */

@@ -13,8 +13,7 @@ const UNRULED = "allow.everyone.if.no.acl.found";
 
 /** @returns null without an authorizer: everything is allowed. @throws SettingsError */
 export function accessConfig(settings: Settings): AccessConfig | null {
-  const superUsers = readSuperUsers(settings.text("super.users") ?? "");
-  if ("wrong" in superUsers) throw new SettingsError(`super.users: ${superUsers.wrong}`);
+  const superUsers = superUsersOf(settings);
   const authorizer = settings.text("authorizer.class.name") ?? "";
   if (authorizer === "") {
     if (settings.has(UNRULED) && !settings.flag(UNRULED))
@@ -27,7 +26,13 @@ export function accessConfig(settings: Settings): AccessConfig | null {
     throw new SettingsError(
       `authorizer.class.name: ${authorizer} is a Java class, which Kontiki cannot load: use ${AUTHORIZERS[0]}`,
     );
+  return { superUsers, allowsUnruled: settings.flag(UNRULED) };
+}
+
+/** @throws SettingsError */
+export function superUsersOf(settings: Settings): ReadonlySet<string> {
+  const listed = readSuperUsers(settings.text("super.users") ?? "");
+  if ("wrong" in listed) throw new SettingsError(`super.users: ${listed.wrong}`);
   const administrator = settings.text("kontiki.admin.user");
-  const all = administrator === null ? superUsers : new Set([...superUsers, `User:${administrator}`]);
-  return { superUsers: all, allowsUnruled: settings.flag(UNRULED) };
+  return administrator === null ? listed : new Set([...listed, `User:${administrator}`]);
 }

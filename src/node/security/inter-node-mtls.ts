@@ -86,6 +86,13 @@ function nodeMatcher(settings: Settings, tls: ListenerTls): NodeSecurity["isNode
   };
 }
 
+/** The principal of a client that presents the listener's own certificate. Null if that identifies nobody. */
+export function ownPrincipal(settings: Settings, tls: ListenerTls): string | null {
+  const subject = ownSubject(tls.current());
+  const name = subject === "" ? undefined : certificateNames(principalRules(settings), subject)?.name;
+  return name === undefined ? null : `User:${name}`;
+}
+
 function ownSubject(material: TlsMaterial): string {
   return subjectOfChain(material.own?.chain ?? "");
 }

@@ -3,7 +3,8 @@
  * (KIP-554). A user's changes are atomic. Unlike in Kafka, both mechanisms of a user may change in one request, as
  * `kafka-configs.sh` sends them.
  *
- * Needs ALTER on the cluster. Authenticated connections stay open, for up to connections.max.reauth.ms.
+ * Needs ALTER on the cluster. Without an authorizer, ordinary users cannot change a super user. Authenticated
+ * connections stay open, for up to connections.max.reauth.ms.
  */
 import type { SecurityAlteration } from "../../../controller/coordination/admin-command-types.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
@@ -22,6 +23,7 @@ import { DENIED } from "../shared-authorization-checks.js";
 import type { Outcome } from "../admin-handler-helpers.js";
 import { handler } from "../api-handler-wrapper.js";
 import { alterSecurity } from "../alter-security.js";
+import { SUPER_PASSWORD_DENIED } from "../password-access.js";
 
 const SALT_MAX_BYTES = 1_024;
 const SECRET_BYTES = 32;
@@ -41,6 +43,7 @@ export const alterUserScramCredentials = handler("AlterUserScramCredentials", as
   const changes = changesByUser(request);
   const results = new Map<string, Outcome>();
   if (!context.may("alter", "cluster")) for (const user of changes.keys()) results.set(user, DENIED.cluster);
+  for (const user of changes.keys()) if (!context.maySetPassword(user)) results.set(user, SUPER_PASSWORD_DENIED);
   const wanted = [...changes].flatMap(([name, requested]): SecurityAlteration[] => {
     const rejection = requested.find(isRejection);
     if (rejection !== undefined && !results.has(name)) results.set(name, rejection);

@@ -3,8 +3,8 @@
  * passwords work after a restore.
  *
  * Stored credentials are not enough to authenticate, but they allow offline password guessing. The export therefore
- * needs ALTER and DESCRIBE_CONFIGS on the cluster, and an authenticated client regardless of ACLs. The import needs
- * ALTER on the cluster, like AlterUserScramCredentials.
+ * needs ALTER and DESCRIBE_CONFIGS on the cluster, and an authenticated client: without an authorizer, a super user.
+ * The import needs the same permissions as AlterUserScramCredentials.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
@@ -15,12 +15,17 @@ import { LOGGED_IN } from "../../../platform/base/stable-error-message-phrases.j
 import { CLUSTER_DENIED } from "../shared-authorization-checks.js";
 import { alterSecurity } from "../alter-security.js";
 import { ANONYMOUS } from "../authorizer.js";
+import { SUPER_PASSWORD_DENIED, SUPER_USERS } from "../password-access.js";
 import { handler } from "../api-handler-wrapper.js";
 
 const SECRET_BYTES = 32;
 const NO_LOGIN = errorFields({
   error: "CLUSTER_AUTHORIZATION_FAILED",
   message: `credentials can be exported only by a client that has ${LOGGED_IN}`,
+});
+const NOT_SUPER = errorFields({
+  error: "CLUSTER_AUTHORIZATION_FAILED",
+  message: `without an authorizer, credentials can be exported only by a client that has ${LOGGED_IN} as ${SUPER_USERS}`,
 });
 
 export const exportCredentials = handler("ExportCredentials", ({ coordination }, _, context) => {
@@ -32,12 +37,14 @@ export const exportCredentials = handler("ExportCredentials", ({ coordination },
       return credential === undefined ? [] : [{ user, mechanism, credential }];
     }),
   );
-  const isStranger = context.connection.principal === ANONYMOUS;
-  return { body: isStranger && credentials.length > 0 ? NO_LOGIN : { credentials } };
+  if (credentials.length === 0 || context.mayReadHashes()) return { body: { credentials } };
+  return { body: context.connection.principal === ANONYMOUS ? NO_LOGIN : NOT_SUPER };
 });
 
 export const importCredentials = handler("ImportCredentials", async ({ coordination, world }, request, context) => {
   if (!context.may("alter", "cluster")) return { body: CLUSTER_DENIED };
+  if (!request.credentials.every(({ user }) => context.maySetPassword(user)))
+    return { body: errorFields(SUPER_PASSWORD_DENIED) };
   const wrong = request.credentials.findIndex((one) => !isAcceptable(one));
   if (wrong >= 0)
     return { body: errorFields({ error: "UNACCEPTABLE_CREDENTIAL", message: `credential ${wrong + 1} is not valid` }) };
