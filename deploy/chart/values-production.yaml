@@ -20,3 +20,4 @@ tls: {existingSecret: kontiki-tls, nodes: only}
 auth:
   adminSecret: kontiki-admin
   acl: {enabled: true}
+# Only the namespace `monitoring` can read the metrics. If Prometheus runs elsewhere, set networkPolicy.metricsFrom.

@@ -117,7 +117,7 @@ auth:
   adminSecret: "" # with username and password: the first administrator, also used by commands in the pods
   acl:
     enabled: false # true: clients may only do what `kontiki acls` allows
-    superUsers: [] # "User:name": full access, like the administrator
+    superUsers: [] # "User:name": full access, like the administrator; without ACLs, only these users can also back up password hashes
 
 # Secrets to mount, for use in `config`: {ssl.key.password: "${dir:/etc/kontiki-secrets/NAME:KEY}"}.
 secrets: []
@@ -209,19 +209,19 @@ scheduling:
   tolerations: []
   priorityClassName: ""
 
-# Only the chart's own pods can reach the ports for the quorum and for replication. clientsFrom and metricsFrom take NetworkPolicy peers; empty allows all.
+# Only the chart's own pods can reach the ports for the quorum and for replication. clientsFrom and metricsFrom take NetworkPolicy peers.
 networkPolicy:
   enabled: true
-  clientsFrom: []
+  clientsFrom: [] # all if empty
   gatewayFrom: [] # with TLSRoutes and clientsFrom: the Gateway's proxy pods, which may also reach the external port
-  metricsFrom: []
+  metricsFrom: [] # if empty: the namespace `monitoring` if clients authenticate, otherwise all
   meshPort: 0 # the port on which a service mesh's traffic arrives: 4143 for Linkerd, 15008 for Istio's ambient mode. Set tls.nodes=only as well
 
 service:
   type: ClusterIP # the bootstrap Service; LoadBalancer or NodePort for external clients, with listeners.external
   annotations: {}
-  # The client networks that every load balancer accepts, also those of listeners.external: [203.0.113.0/24]. If empty,
-  # a new load balancer without authentication accepts only private addresses, unless Helm only renders templates.
+  # The client networks that every load balancer accepts, also those of listeners.external: [203.0.113.0/24].
+  # Required unless every listener behind the load balancer requires authentication.
   loadBalancerSourceRanges: []
   ipFamilyPolicy: "" # SingleStack, PreferDualStack, RequireDualStack; the cluster's default if empty
   ipFamilies: [] # IPv4, IPv6

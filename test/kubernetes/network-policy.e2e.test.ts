@@ -201,6 +201,8 @@ test("if the values name clients and scrapers, all other pods are blocked", asyn
     "listeners.external.enabled=true",
     "--set",
     "listeners.external.hostTemplate=b{id}.example.com",
+    "--set",
+    "service.loadBalancerSourceRanges={203.0.113.0/24}",
   ];
   expect(await reached([...given, ...external])).toEqual({
     "other-node": "8080 9091 9092 9093 9094",

@@ -5,3 +5,5 @@ listeners:
     hostTemplate: b{id}.kafka.example.com
     trafficPolicy: Local
     annotationsTemplate: {external-dns.alpha.kubernetes.io/hostname: "b{id}.kafka.example.com"}
+service:
+  loadBalancerSourceRanges: [203.0.113.0/24]

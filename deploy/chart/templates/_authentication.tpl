@@ -17,14 +17,6 @@ template is rendered. If a default would open a port or change a running one, re
 {{- end -}}
 
 {{/*
-"yes" unless Helm only renders templates. Every namespace has this ConfigMap. If Helm is about to create the release's
-namespace, the user's permissions cannot be limited to it, so asking kube-system is allowed.
-*/}}
-{{- define "kontiki.canLookUp" -}}
-{{- if or (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") (lookup "v1" "ConfigMap" "kube-system" "kube-root-ca.crt") }}yes{{ end -}}
-{{- end -}}
-
-{{/*
 "yes" if this is certainly a first install. .Release.IsInstall is not enough: `helm template` and Argo CD set it for
 every upgrade too. They cannot look anything up, not even the ConfigMap that every namespace has.
 */}}
@@ -92,7 +84,7 @@ every upgrade too. They cannot look anything up, not even the ConfigMap that eve
 {{- $installed := include "kontiki.installedSettings" . -}}
 {{- $mode := "plain" -}}
 {{- if contains "CONTROLLER:SSL" $installed -}}
-{{- $mode = ternary "both" "only" (contains "kontiki.controller.accepts=" $installed) -}}
+{{- $mode = ternary "both" "only" (contains "kontiki.controller.accepts=PLAINTEXT,SSL" $installed) -}}
 {{- if not $tls.existingSecret -}}
 {{- fail (printf "tls.existingSecret: the nodes run with tls.nodes=%s, so keep this value. To turn TLS off: Upgrade with tls.nodes=%s first" $mode (ternary "plain" "both" (eq $mode "both"))) -}}
 {{- end -}}
@@ -117,6 +109,10 @@ every upgrade too. They cannot look anything up, not even the ConfigMap that eve
 {{- fail "tls.nodes: \"both\" lets any broker join at port 9093, and is only a step in securing a running cluster. Install with tls.nodes=only" -}}
 {{- end -}}
 {{- $levels := include "kontiki.clientAuthentication" . | fromJson -}}
+{{- /* While a client listener is open, as when a running cluster is being secured, the node ports give away nothing more. */ -}}
+{{- if and (eq $tls.nodes "plain") (not $tls.isUndecided) (not .Values.networkPolicy.enabled) (not (without (values $levels) "required")) -}}
+{{- fail "networkPolicy.enabled: clients authenticate, but with tls.nodes=plain and no network policy, any pod could bypass that at ports 9091 and 9093. For a new cluster set tls.existingSecret and tls.nodes=only. For a running cluster set networkPolicy.enabled=true, then see \"Close open ports\" in docs/operate/kubernetes-security.md" -}}
+{{- end -}}
 {{- if and (ne (.Values.service.type | default "ClusterIP") "ClusterIP") (ne ($levels.external | default "none") "none") -}}
 {{- range $kind, $level := $levels -}}
 {{- if eq $level "none" -}}

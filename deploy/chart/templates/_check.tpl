@@ -17,7 +17,7 @@
 {{- fail "broker.replicas: with controller.combined=false the cluster would have no broker: set broker.replicas to at least 1, or at least 3 for replication" -}}
 {{- end -}}
 {{- include "kontiki.checkRoutes" . -}}
-{{- include "kontiki.resolveExposure" . -}}
+{{- include "kontiki.checkExposure" . -}}
 {{- $taken := dict "9091" "replication" "9093" "the controllers" "8080" "health and metrics" -}}
 {{- if include "kontiki.hasSchemas" . }}{{ $_ := set $taken "8082" "the schema registry" }}{{ end -}}
 {{- if (.Values.console | default dict).enabled -}}

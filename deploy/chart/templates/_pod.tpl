@@ -31,7 +31,11 @@ spec:
     {{- range include "kontiki.volumes" . | fromJsonArray }}
     - apiVersion: v1 # the API server adds both, and Argo CD would report the difference
       kind: PersistentVolumeClaim
-      metadata: {name: {{ .name }}}
+      metadata:
+        name: {{ .name }}
+        {{- with .annotations }}
+        annotations: {{- toYaml . | nindent 10 }}
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .className }}

@@ -59,6 +59,10 @@ kontiki.admin.password=${dir:/etc/kontiki-admin:password}
 {{- define "kontiki.securitySettings" -}}
 {{- $values := .Values -}}
 {{- include "kontiki.providers" . }}
+{{- /* The NetworkPolicy keeps other pods away from the node ports: see kontiki.checkOpenPorts. */}}
+{{- if and (eq $values.tls.nodes "plain") (include "kontiki.authenticates" .) }}
+kontiki.controller.accepts=PLAINTEXT
+{{- end }}
 {{- if $values.tls.existingSecret }}
 ssl.keystore.location=/etc/kontiki-tls
 ssl.truststore.location={{ include "kontiki.authorities" . }}
@@ -82,9 +86,9 @@ sasl.enabled.mechanisms={{ join "," $values.auth.mechanisms }}
 {{- include "kontiki.administrator" . }}
 {{- if $values.auth.acl.enabled }}
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+{{- end }}
 {{- with $values.auth.acl.superUsers }}
 super.users={{ join ";" . }}
-{{- end }}
 {{- end }}
 {{- end -}}
 
@@ -176,7 +180,7 @@ running, and not if Helm only renders templates.
 {{- if and .Values.scaling.hooks (gt (int (dig "status" "readyReplicas" 0 $set)) 0) $now -}}
 {{- $steps := list "without certificates" "tls.nodes=plain" "tls.nodes=both" "tls.nodes=only" -}}
 {{- $is := 3 -}}
-{{- if contains "kontiki.controller.accepts=" $now }}{{ $is = 2 }}
+{{- if contains "kontiki.controller.accepts=PLAINTEXT,SSL" $now }}{{ $is = 2 }}
 {{- else if not (contains "ssl.keystore.location=" $now) }}{{ $is = 0 }}
 {{- else if contains "CONTROLLER:PLAINTEXT" $now }}{{ $is = 1 }}{{ end -}}
 {{- $wanted := 0 -}}

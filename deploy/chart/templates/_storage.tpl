@@ -1,8 +1,8 @@
 {{/*
-The volumes of each node of a pool, as JSON: name, mountPath, size, className, and the size and class in the values (wanted, wantedClass). Takes (dict "root" $ "pool" "controller" or "broker").
+The volumes of each node of a pool, as JSON: name, mountPath, size, className, annotations, and the size and class in the values (wanted, wantedClass). Takes (dict "root" $ "pool" "controller" or "broker").
 
-The volume claim templates of a StatefulSet are immutable, and Kubernetes would refuse the whole upgrade. So an existing one keeps sizes and classes, and a warning shows how
-to change them. If Helm only renders templates, lookups are empty, and the values apply.
+The volume claim templates of a StatefulSet are immutable, and Kubernetes would refuse the whole upgrade. So an existing one keeps its annotations, sizes and classes, and a warning shows how
+to change the last two. If Helm only renders templates, lookups are empty, and the values apply.
 */}}
 {{- define "kontiki.volumes" -}}
 {{- $storage := (index .root.Values .pool).storage -}}
@@ -16,8 +16,11 @@ to change them. If Helm only renders templates, lookups are empty, and the value
 {{- range $volume := $volumes -}}
 {{- $_ := set $volume "size" $volume.wanted -}}
 {{- $_ := set $volume "wantedClass" $volume.className -}}
+{{- /* Argo CD takes claims without a StatefulSet for leftovers of its application. */ -}}
+{{- $_ := set $volume "annotations" (dict "argocd.argoproj.io/sync-options" "Prune=false,Delete=false") -}}
 {{- range $claims -}}
 {{- if eq .metadata.name $volume.name -}}
+{{- $_ := set $volume "annotations" .metadata.annotations -}}
 {{- $_ := set $volume "size" .spec.resources.requests.storage -}}
 {{- $_ := set $volume "className" (dig "spec" "storageClassName" "" .) -}}
 {{- end -}}
@@ -37,9 +40,8 @@ to change them. If Helm only renders templates, lookups are empty, and the value
 {{- end -}}
 
 {{/*
-Commands that delete a StatefulSet and keep its pods. Argo CD can take claims without a StatefulSet for leftovers of its
-application, and prune them. The claim templates cannot carry the annotation: they are immutable, and under Argo CD the
-chart cannot tell a new StatefulSet from an existing one. Takes (dict "root" $ "name" NAME).
+Commands that delete a StatefulSet and keep its pods. Claims that a chart before 0.7.0 created lack the annotation
+that keeps Argo CD from pruning them. Takes (dict "root" $ "name" NAME).
 */}}
 {{- define "kontiki.orphanCommands" -}}
 {{- $kubectl := printf "  kubectl -n %s" .root.Release.Namespace -}}

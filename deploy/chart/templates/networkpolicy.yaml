@@ -49,7 +49,9 @@ spec:
     {{- end }}
     - ports: # metrics
         - {port: 8080}
-      {{- with .Values.networkPolicy.metricsFrom }}
+      {{- /* Metrics name topics and groups, and their port has no authentication. */}}
+      {{- $monitoring := list (dict "namespaceSelector" (dict "matchLabels" (dict "kubernetes.io/metadata.name" "monitoring"))) }}
+      {{- with .Values.networkPolicy.metricsFrom | default (and (include "kontiki.authenticates" .) $monitoring) }}
       from: {{- toYaml . | nindent 8 }}
         {{- if eq (int $.Values.networkPolicy.meshPort) 15008 }}
         # Istio's ambient mode gives the kubelet's probes these source addresses.

@@ -1,5 +1,4 @@
 {{- $type := .Values.service.type | default "ClusterIP" }}
-{{- $exposed := get (.Values.service.exposed | default dict) (include "kontiki.fullname" .) | default dict }}
 # The clients' bootstrap server: any broker that is ready.
 apiVersion: v1
 kind: Service
@@ -7,12 +6,14 @@ metadata:
   name: {{ include "kontiki.fullname" . }}
   namespace: {{ quote $.Release.Namespace }}
   labels: {{- include "kontiki.labels" . | nindent 4 }}
-  {{- include "kontiki.serviceAnnotations" (dict "exposed" $exposed "annotations" .Values.service.annotations) }}
+  {{- with .Values.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   {{- if ne $type "ClusterIP" }}
   type: {{ $type }}
   {{- end }}
-  {{- include "kontiki.sourceRanges" $exposed }}
+  {{- include "kontiki.sourceRanges" (dict "root" . "type" $type) }}
   {{- include "kontiki.ipFamilies" . }}
   selector: {{- include "kontiki.brokerLabels" . | nindent 4 }}
   ports:

@@ -4,7 +4,6 @@
 {{- $id := splitList " " . | first }}
 {{- $pod := splitList " " . | last }}
 {{- $name := printf "%s-external-%s" (include "kontiki.fullname" $) $id }}
-{{- $exposed := get ($.Values.service.exposed | default dict) $name | default dict }}
 {{- $annotations := dict }}
 {{- range $key, $value := $external.annotationsTemplate }}
 {{- $_ := set $annotations (replace "{id}" $id $key) (replace "{id}" $id $value) }}
@@ -16,14 +15,16 @@ metadata:
   name: {{ $name }}
   namespace: {{ quote $.Release.Namespace }}
   labels: {{- include "kontiki.labels" $ | nindent 4 }}
-  {{- include "kontiki.serviceAnnotations" (dict "exposed" $exposed "annotations" $annotations) }}
+  {{- with $annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   {{- if include "kontiki.hasRoutes" $ }}
   type: ClusterIP
   {{- else }}
   type: {{ $external.type }}
   externalTrafficPolicy: {{ $external.trafficPolicy }}
-  {{- include "kontiki.sourceRanges" $exposed }}
+  {{- include "kontiki.sourceRanges" (dict "root" $ "type" $external.type) }}
   {{- end }}
   publishNotReadyAddresses: true # clients need a partition's leader, ready or not
   {{- include "kontiki.ipFamilies" $ }}

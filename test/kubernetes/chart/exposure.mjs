@@ -1,6 +1,6 @@
 /** Who can reach a release: load balancers, node ports, probes and Prometheus. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { blocksOf } from "../terminal.mjs";
@@ -13,26 +13,24 @@ const SASL = `${SECURE},listeners.external.protocol=SASL_SSL`;
 const MTLS = `${SECURE},listeners.external.protocol=SSL,tls.clientAuth`;
 const NAMED = "service.loadBalancerSourceRanges={203.0.113.0/24}";
 const ANNOTATION = "service\\.beta\\.kubernetes\\.io/load-balancer-source-ranges";
-const AZURE = "service\\.beta\\.kubernetes\\.io/azure-allowed-ip-ranges"; // Azure rejects it together with the field
-const PRIVATE = "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16";
-const OPEN = /^WARNING: these load balancers accept clients from any address.*external-0\./;
-const RESTRICTED = /^WARNING: these load balancers accept only private addresses/;
+const RANGE = "203.0.113.0/24";
+const REJECTED = /does not require authentication\. List your clients' networks in service\.loadBalancerSourceRanges/;
 const NONE = /^$/;
 
-/** The values of a first install, the sources of each load balancer, and the warning. */
+/** The values, and either the error or the sources of each load balancer and the warning. */
 const INSTALLS = [
-  [[], [PRIVATE], RESTRICTED],
-  [["service.type=LoadBalancer"], [PRIVATE, PRIVATE], RESTRICTED],
-  [["service.ipFamilies={IPv6}"], ["fc00::/7"], RESTRICTED],
-  [["service.ipFamilyPolicy=PreferDualStack"], [`${PRIVATE} fc00::/7`], RESTRICTED],
-  [[`${MTLS}=requested`], [PRIVATE], RESTRICTED],
+  [[], REJECTED],
+  [[`${MTLS}=requested`], REJECTED],
+  [["listeners.external.type=NodePort", "service.type=LoadBalancer"], REJECTED],
+  [[`listeners.external.annotationsTemplate.${ANNOTATION}=${RANGE}`, "service.type=LoadBalancer"], REJECTED],
+  [[NAMED, "service.ipFamilyPolicy=PreferDualStack"], /would accept every IPv6 address/],
+  [["service.loadBalancerSourceRanges={fc00::/7}", "service.ipFamilies={IPv6}"], ["fc00::/7"], NONE],
   [[`${MTLS}=required`], ["all"], NONE],
   [[SASL, "service.type=LoadBalancer"], ["all", "all"], NONE],
-  [[NAMED, "service.type=LoadBalancer"], ["203.0.113.0/24", "203.0.113.0/24"], NONE],
-  [[`listeners.external.annotationsTemplate.${ANNOTATION}=203.0.113.0/24`], ["all"], NONE], // the field would override it
-  [[`listeners.external.annotationsTemplate.${AZURE}=203.0.113.0/24`], ["all"], /^WARNING: only Azure restricts/],
-  [["service.loadBalancerSourceRanges={0.0.0.0/0}"], ["0.0.0.0/0"], OPEN],
-  [["listeners.external.type=NodePort"], [], /^WARNING: these Services accept clients without authentication/],
+  [[NAMED, "service.type=LoadBalancer"], [RANGE, RANGE], NONE],
+  [[`listeners.external.annotationsTemplate.${ANNOTATION}=${RANGE}`], ["all"], NONE], // the field would override it
+  [["service.loadBalancerSourceRanges={0.0.0.0/0}"], ["0.0.0.0/0"], /^WARNING: .* from any address/],
+  [["listeners.external.type=NodePort"], [], /^WARNING: .* on a port of every machine/],
   [["listeners.external.type=NodePort", SASL], [], NONE],
 ];
 
@@ -49,81 +47,52 @@ export async function checkExposure({ check, chart, objectsOf }) {
   const template = async (...options) => objectsOf(await helm(4, "template", "r", chart, "-n", "shop", ...options));
   const over = async (live, ...pairs) => objectsOf(await renderOver(4, chart, live, [EXTERNAL, ...pairs]));
 
-  await check("exposure: a new load balancer without authentication accepts only private addresses", async () => {
-    for (const [i, [pairs, sources, warning]] of INSTALLS.entries())
-      expectSources(objectsOf(await renderOver(MAJORS[i % 2], chart, [], [EXTERNAL, ...pairs])), sources, warning);
-    const newNamespace = { namespaces: { "kube-system/configmaps/kube-root-ca.crt": ROOT_CA } };
-    const objects = objectsOf(await renderOver(3, chart, [], [EXTERNAL], newNamespace));
-    expectSources(objects, [PRIVATE], RESTRICTED);
-    assert.deepEqual(balancersOf(objects)[0].spec.ipFamilies, ["IPv4"]);
+  await check("exposure: a load balancer needs authentication or source ranges, with or without lookups", async () => {
+    for (const [i, [pairs, expected, warning]] of INSTALLS.entries())
+      for (const render of [
+        async () => objectsOf(await renderOver(MAJORS[i % 2], chart, [], [EXTERNAL, ...pairs])),
+        () => template("--set", [EXTERNAL, ...pairs].join()),
+      ])
+        if (expected instanceof RegExp) await assert.rejects(render, expected);
+        else expectSources(await render(), expected, warning);
   });
 
-  await check("exposure: a first install on an IPv6 cluster gets that family's ranges", async () => {
-    const service = (name) => ({
-      apiVersion: "v1",
-      kind: "Service",
-      metadata: { name },
-      spec: { ipFamilies: ["IPv6"] },
-    });
-    const namespaces = {
-      "kube-system/configmaps/kube-root-ca.crt": ROOT_CA,
-      "default/services/kubernetes": service("kubernetes"),
-    };
-    const inNewNamespace = objectsOf(await renderOver(3, chart, [], [EXTERNAL], { namespaces }));
-    expectSources(inNewNamespace, ["fc00::/7"], RESTRICTED);
-    assert.equal(balancersOf(inNewNamespace)[0].spec.ipFamilies, undefined);
-    const retried = await over([service("r-kontiki-nodes")], "service.type=LoadBalancer");
-    expectSources(retried, ["fc00::/7", "fc00::/7"], RESTRICTED);
+  await check("exposure: a load balancer that an earlier chart restricted is not opened silently", async () => {
+    const live = await over([], SASL);
+    balancersOf(live)[0].metadata.annotations = { "kontiki/private-by-default": "true" };
+    await assert.rejects(over(live, SASL), /this upgrade would open it to all/);
+    expectSources(await over(await over(live, SASL, NAMED), SASL), ["all"], NONE);
   });
 
-  await check("exposure: an added broker is open only if another broker's load balancer is", async () => {
-    const open = await template("--set", EXTERNAL);
-    expectSources(
-      await over(await over(open, "broker.replicas=1"), "broker.replicas=1"),
-      ["all", "all"],
-      /^[^]*external-0, \S+external-100/,
-    );
-    expectSources(await over(open, "service.type=LoadBalancer"), [PRIVATE, "all"], /any address[^]*only private/);
-    expectSources(await over(await over([]), "broker.replicas=1"), [PRIVATE, PRIVATE], RESTRICTED);
-    const annotated = await over([], `listeners.external.annotationsTemplate.${ANNOTATION}=203.0.113.0/24`);
-    expectSources(await over(annotated, "broker.replicas=1"), [PRIVATE, PRIVATE], RESTRICTED);
-    balancersOf(open)[0].spec.loadBalancerSourceRanges = ["203.0.113.0/24"];
-    expectSources(await over(open, "broker.replicas=1"), ["all", PRIVATE], RESTRICTED);
-  });
-
-  await check("exposure: upgrades keep an open load balancer open, and a restricted one restricted", async () => {
-    const open = await template("--set", EXTERNAL);
-    expectSources(open, ["all"], OPEN);
-    expectSources(await over(await over(open)), ["all"], OPEN);
-    expectSources(await over(await over(open, NAMED)), [PRIVATE], RESTRICTED);
-    const restricted = await over([]);
-    expectSources(await over(await over(restricted)), [PRIVATE], RESTRICTED);
-    expectSources(await over(restricted, SASL), [PRIVATE], RESTRICTED);
-    expectSources(await over(await over([], "listeners.external.type=NodePort")), [PRIVATE], RESTRICTED);
-
-    const internal = await template();
-    for (const { kind, spec } of internal) if (kind === "Service") spec.ipFamilies = ["IPv6"];
-    expectSources(await over(internal), ["fc00::/7"], RESTRICTED);
-    balancersOf(open)[0].spec.loadBalancerSourceRanges = ["203.0.113.0/24"]; // by hand, so Helm must not own it
-    expectSources(await over(open), ["all"], NONE);
-  });
-
-  await check("exposure: a new load balancer is private if the running brokers do not authenticate yet", async () => {
-    const upgrade = async (before, after) => {
-      const live = await over([], "listeners.external.type=NodePort", before);
+  await check("exposure: source ranges are required until the running brokers authenticate", async () => {
+    const upgrade = async (before, ...after) => {
+      const live = await over([], NAMED, before);
       const settings = live.filter(({ kind }) => kind === "ConfigMap").map((one) => [one.metadata.name, one]);
       const configmaps = { "kube-root-ca.crt": ROOT_CA, ...Object.fromEntries(settings) };
-      return objectsOf(
-        await renderOver(4, chart, live, [EXTERNAL, after, "service.type=LoadBalancer"], { configmaps }),
-      );
+      return objectsOf(await renderOver(4, chart, live, [EXTERNAL, ...after], { configmaps }));
     };
-    expectSources(
-      await upgrade(`${SECURE},listeners.external.protocol=PLAINTEXT`, SASL),
-      [PRIVATE, PRIVATE],
-      RESTRICTED,
-    );
-    expectSources(await upgrade(`${MTLS}=requested`, `${MTLS}=required`), [PRIVATE, PRIVATE], RESTRICTED);
-    for (const closed of [SASL, `${MTLS}=required`]) expectSources(await upgrade(closed, closed), ["all", "all"], NONE);
+    const [open, tooEarly] = [`${SECURE},listeners.external.protocol=PLAINTEXT`, /before the running brokers require/];
+    await assert.rejects(upgrade(open, SASL), tooEarly);
+    await assert.rejects(upgrade(`${MTLS}=requested`, `${MTLS}=required`), tooEarly);
+    expectSources(await upgrade(open, SASL, NAMED), [RANGE], NONE);
+    for (const closed of [SASL, `${MTLS}=required`]) expectSources(await upgrade(closed, closed), ["all"], NONE);
+  });
+
+  await check("exposure: if clients authenticate, only the monitoring namespace can read the metrics", async () => {
+    const monitoring = [{ namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "monitoring" } } }];
+    for (const options of [
+      ["--values", join(chart, "values-production.yaml")],
+      ["--set", SECURE],
+    ]) {
+      const { ingress } = (await template(...options)).find(({ kind }) => kind === "NetworkPolicy").spec;
+      assert.deepEqual(ingress.at(-1), { ports: [{ port: 8080 }], from: monitoring });
+    }
+  });
+
+  await check("exposure: the Docker quick start publishes its port on loopback only", () => {
+    const page = readFileSync(join(chart, "../../docs/start/docker.md"), "utf8");
+    const published = page.slice(0, page.indexOf("## Configure advertised")).match(/(?<=docker run .*-p )\S+/g);
+    assert.deepEqual(new Set(published), new Set(["127.0.0.1:9092:9092"]));
   });
 
   await check("exposure: the load balancers of the README's example authenticate", async () => {

@@ -91,7 +91,9 @@ export async function checkGateway({ check, chart, objectsOf, rendered }) {
 
   await check("the proxies of TLSRoutes reach only the external port", () => {
     const [{ spec }] = ofKind(rendered.get(VALUES), "NetworkPolicy");
-    const rules = spec.ingress.filter(({ from }) => from?.some((peer) => peer.namespaceSelector));
+    const rules = spec.ingress.filter(({ from }) =>
+      from?.some((peer) => peer.namespaceSelector && !JSON.stringify(peer).includes("monitoring")),
+    );
     assert.deepEqual(
       rules.flatMap(({ ports }) => ports),
       [{ port: 9094 }],

@@ -41,6 +41,20 @@ export async function checkImmutable({ check, chart, objectsOf, rendered }) {
       }
     });
 
+  await check("immutable: Argo CD cannot prune new claims, and a running StatefulSet keeps its templates", async () => {
+    const claimsOf = (objects) => setOf(objects).spec.volumeClaimTemplates;
+    const annotations = { "argocd.argoproj.io/sync-options": "Prune=false,Delete=false" };
+    assert.deepEqual(claimsOf(release(3))[0].metadata.annotations, annotations);
+    const old = release(3);
+    delete claimsOf(old)[0].metadata.annotations;
+    for (const major of MAJORS) {
+      const objects = objectsOf(await renderOver(major, chart, old, ["broker.replicas=1"]));
+      const pool = (name) => objects.filter(({ metadata }) => metadata.name === `r-kontiki-${name}`);
+      assert.deepEqual(claimsOf(pool("controller")), claimsOf(old));
+      assert.deepEqual(claimsOf(pool("broker"))[0].metadata.annotations, annotations);
+    }
+  });
+
   await check("immutable: hooks are skipped only while claims wait for the requested storage class", async () => {
     const metadata = { name: "data-r-kontiki-controller-1" };
     const hooks = async (spec, ...pairs) => {

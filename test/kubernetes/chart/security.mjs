@@ -45,6 +45,9 @@ const CHANGES = [
   ["install", `${NO_TLS},tls.nodes=plain`, /WARNING[^]*port 9091[^]*port 9093[^]*=SECRET\n.*=both\n.*=only/],
   ["install", `${OPEN_INSIDE},service.type=LoadBalancer`, /would also expose listeners\.internal/],
   ["install", `${SASL},image.tag=0.3.0`, /WARNING[^]*port 9091: image 0\.3\.0 accepts any certificate/],
+  ["template", `${PLAIN},networkPolicy.enabled=false`, /any pod could bypass that at ports 9091 and 9093/],
+  [PLAIN, `${SASL},networkPolicy.enabled=false`, /For a running cluster set networkPolicy\.enabled=true/],
+  ["template", `${OPEN_INSIDE},tls.nodes=plain,networkPolicy.enabled=false`, /controller\.accepts=PLAINTEXT\n/],
   ["template", SASL, /cannot determine whether this cluster is already running/],
   ["template", `${ONLY},${EXTERNAL}`, /port 9094 would accept unauthenticated connections/],
   [PLAIN, SASL, /CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT/],
@@ -127,7 +130,8 @@ export async function checkSecurity({ check, chart, objectsOf }) {
         assert.deepEqual(await openPorts(target), open);
         assert.deepEqual(await openPorts({ ...target, certificate: otherCertificate }), openWithCertificate);
         assert.deepEqual(await openPorts({ ...target, ports: [9091, 9093], certificate: secrets.tls }), [9091, 9093]);
-        assert.equal(log().match(/authentication-bypass/g)?.length ?? 0, open.length, log());
+        const declaredPrivate = values.includes("tls.nodes=plain") ? 1 : 0; // port 9093
+        assert.equal(log().match(/authentication-bypass/g)?.length ?? 0, open.length - declaredPrivate, log());
         const report = JSON.parse(await kontiki("check", "--json", ...(open.length === 0 ? ["--require-auth"] : [])));
         assert.equal(report.authentication.bypasses.length, open.length);
       });
@@ -153,7 +157,7 @@ function saveProperties(work, name, text) {
 function portProblems(work, { values, properties, warning }) {
   const file = saveProperties(work, "node.properties", `${properties}\nkontiki.quorum.size=1`);
   const { settings } = built("node/load-settings.js").loadSettings(file, POD);
-  const { listeners, nodeSecurity } = built("node/config.js").nodeConfig(settings);
+  const { listeners, nodeSecurity, exposure } = built("node/config.js").nodeConfig(settings);
   if (!listeners.some(built("node/http-listener-helpers.js").isGuarded))
     return warning === "" ? [] : ["needless warning"];
   const open = listeners
@@ -173,6 +177,7 @@ function portProblems(work, { values, properties, warning }) {
   const differs = (reported, key) => String(reported.sort()) !== String(open.map((one) => one[key]).sort());
   return [
     ...open.filter(({ port }) => !isExplicit[port]).map(({ port }) => `port ${port} is open`),
+    ...(exposure?.isRejected ? [`the node would not start: ${exposure.why}`] : []),
     ...(differs(noted, "port") ? [`the notes name [${noted}]`] : []),
     ...(differs(logged, "name") ? [`the node reports [${logged}]`] : []),
   ];

@@ -22,7 +22,11 @@ const EXTRAS = {
   broker: { replicas: 1 },
   scaling: { podLabels: { "sidecar.istio.io/inject": "false" }, sidecarQuitUrl: "http://localhost:15020/quitquitquit" },
   networkPolicy: { meshPort: 4143 },
-  service: { type: "LoadBalancer", annotations: { "example.com/internal": "true" } },
+  service: {
+    type: "LoadBalancer",
+    loadBalancerSourceRanges: ["10.0.0.0/8"],
+    annotations: { "example.com/internal": "true" },
+  },
   listeners: { external: { enabled: true, hostTemplate: "b{id}.kafka.example.com" } },
 };
 

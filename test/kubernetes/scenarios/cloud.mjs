@@ -2,12 +2,13 @@
 import assert from "node:assert/strict";
 import { builtClone } from "../../harness/released/build.mjs";
 import { CHART, k } from "../cluster.mjs";
+import { NEWEST_RELEASE } from "../images.mjs";
 import { until } from "../processes.mjs";
 import { blocksOf, commandsAfter, Terminal } from "../terminal.mjs";
 import { identities, LAYOUTS, same, UNEXPECTED_WARNING } from "./common.mjs";
 
-const RELEASED = "bf571eaa4";
 const PRIVATE = "10.0.0.0/8 172.16.0.0/12 192.168.0.0/16";
+const RANGES = "service.loadBalancerSourceRanges";
 const UPGRADE = "helm upgrade kontiki deploy/chart -n kontiki --reuse-values";
 const EXTERNAL = { "listeners.external.enabled": true, "listeners.external.hostTemplate": "b{id}.example.com" };
 
@@ -19,29 +20,50 @@ const sources = async () =>
 
 /** Helm's --wait would wait for the addresses of the load balancers. */
 async function loadBalancers(cluster, terminal) {
-  cluster.chart = `${builtClone(RELEASED)}/deploy/chart`;
+  cluster.chart = `${builtClone(NEWEST_RELEASE)}/deploy/chart`;
   Object.assign(cluster.values, LAYOUTS.one.values, EXTERNAL);
   await terminal.run(`helm install kontiki ${cluster.chart} -n kontiki '${cluster.options().join("' '")}'`);
   cluster.chart = CHART;
   await cluster.ready(1);
-  assert.match(await cluster.apply("upgrade", {}), /from any address without authentication: kontiki-external-0/);
-  assert.deepEqual(await sources(), ["all"]);
-  assert.match(await cluster.apply("upgrade", { "service.type": "LoadBalancer" }), /only private addresses/);
-  assert.deepEqual(await sources(), [PRIVATE, "all"]);
+  await assert.rejects(cluster.apply("upgrade", {}), /List your clients' networks/);
+  assert.deepEqual(await sources(), [PRIVATE]);
+  await cluster.apply("upgrade", { "service.type": "LoadBalancer", [RANGES]: "{0.0.0.0/0}" });
+  assert.match(await terminal.run(blocksOf("Warnings")[0]), /from any address/);
+  await cluster.apply("upgrade", { [RANGES]: "{203.0.113.0/24}" });
   await terminal.run(UPGRADE);
-  assert.deepEqual(await sources(), [PRIVATE, "all"]);
-  assert.match(await terminal.run(blocksOf("Warnings")[0]), /any address[^]*only private/);
-  await cluster.apply("upgrade", { "service.loadBalancerSourceRanges": "{203.0.113.0/24}" });
   assert.deepEqual(await sources(), ["203.0.113.0/24", "203.0.113.0/24"]);
   assert.equal(await terminal.run(blocksOf("Warnings")[0]), "");
+  return "a load balancer of 0.6.0 stays private until the values list its sources";
+}
 
-  await cluster.remove();
-  delete cluster.values["service.loadBalancerSourceRanges"];
-  for (const verb of ["install", "upgrade"]) {
-    await cluster.apply(verb, { "scaling.hooks": false });
-    assert.deepEqual(await sources(), [PRIVATE, PRIVATE]);
-  }
-  return "an open load balancer of 0.5.0 stays open, with a warning; new ones are private, and stay so";
+/** Without lookups, the chart cannot keep the claim templates of a running StatefulSet. */
+async function renderedUpgrade(cluster, terminal) {
+  Object.assign(cluster.values, LAYOUTS.one.values, { "scaling.hooks": false });
+  const apply = (chart) =>
+    terminal.run(
+      `helm template kontiki ${chart} -n kontiki --skip-tests '${cluster.options().join("' '")}' | kubectl apply -n kontiki -f -`,
+    );
+  await apply(`${builtClone(NEWEST_RELEASE)}/deploy/chart`);
+  await cluster.ready(1);
+  const pods = await identities(cluster, "");
+  await assert.rejects(apply(CHART), /updates to statefulset spec/);
+  await terminal.run(blocksOf("StatefulSets from chart 0.6")[0]);
+  await apply(CHART);
+  same("nodes", pods, await identities(cluster, ""));
+  cluster.values["broker.replicas"] = 1;
+  await apply(CHART);
+  await cluster.ready(2);
+  assert.deepEqual(
+    (await items("pvc")).map(({ metadata }) => metadata.annotations["argocd.argoproj.io/sync-options"]),
+    ["Prune=false,Delete=false", "Prune=false,Delete=false"],
+  );
+  await k(
+    "delete",
+    "statefulset,service,configmap,serviceaccount,networkpolicy,pdb",
+    "-l",
+    "app.kubernetes.io/instance=kontiki",
+  );
+  return "after the manual's step no pod restarts, and old and new claims are protected";
 }
 
 /** A class that does not exist leaves the claims Pending, as a missing default does. */
@@ -86,6 +108,7 @@ const scenario = (what, play) => ({
 });
 
 export const CLOUD = {
-  "load-balancers": scenario("the source ranges of load balancers, from the 0.5.0 chart onwards", loadBalancers),
+  "load-balancers": scenario("the source ranges of load balancers, from the 0.6.0 chart onwards", loadBalancers),
+  "gitops-released": scenario("helm template | kubectl apply, from the 0.6.0 chart to this one", renderedUpgrade),
   "storage-class": scenario("a first install without a usable storage class, and a changed class", storageClass),
 };

@@ -111,7 +111,11 @@ export const PORT_SCENARIOS = {
         times.push(seconds(await timed(async () => (notes = await upgrade(cluster, values)))));
         await expectOpen(cluster, open);
         assert.deepEqual((notes.match(/(?<=^ {2}port )\d+/gm) ?? []).map(Number).sort(), open);
-        assert.equal((await k("logs", POD)).match(/authentication-bypass/g)?.length ?? 0, open.length);
+        const declaredPrivate = open.includes(9091) ? 1 : 0; // port 9093, with tls.nodes=plain
+        assert.equal(
+          (await k("logs", POD)).match(/authentication-bypass/g)?.length ?? 0,
+          open.length - declaredPrivate,
+        );
         await client.flows();
       };
       await step(`${image},listeners.external.protocol=PLAINTEXT`, [9091, 9093, 9094]);
