@@ -321,7 +321,6 @@ export async function startBroker(
     heapBytes: usableHeapBytes(world.memoryBudget.limits),
     ...(tier.bucket.store === null ? {} : { hasBucket: true }),
     cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),
-    ...(config.exposure?.isRejected === true ? { exposed: config.exposure.why } : {}),
     // Epoch 0 admits a broker that was excluded from a takeover. Without logs, it has no conflicting records.
     previousBrokerEpoch: directories.recovery.found === 0 ? 0n : (directories.online[0]?.previousBrokerEpoch ?? -1n),
     get cleanShutdowns() {

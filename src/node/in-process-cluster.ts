@@ -184,8 +184,7 @@ async function startNodes(
     if (options.schemas === true) given.set(SCHEMAS_LISTENER, "127.0.0.1:0");
     const config = processConfig(readSettings(new Map([...given, ...more])).settings);
     const earlierData = findEarlierData(dataDirectoriesOf(config));
-    // An embedded cluster does not warn about unauthenticated controllers.
-    return { ...config, earlierData, exposure: null };
+    return { ...config, earlierData };
   });
   for (const config of configs) checkDirectories(config);
   if (coordination === "raft") checkBootstrap(configs.map(dataDirectoriesOf));

@@ -6,7 +6,7 @@ import { ALL_DIRECTORIES } from "./config.js";
 import { hasReference, isProviderSetting, type Resolved, resolveValues } from "./config-providers.js";
 import { consoleConfig } from "./console/config.js";
 import { fillIn } from "./setting-placeholders.js";
-import { processConfig } from "./process-config.js";
+import { processConfig, requireClosedNodePorts } from "./process-config.js";
 import { withEnvironment } from "./special-environment-variables.js";
 import { type Names, othersOfEnvironment, readProperties, settingsOfEnvironment } from "./properties.js";
 import { isSettingName, nearestSetting, readSettings, SettingsError, type SettingsReport } from "./settings.js";
@@ -130,7 +130,9 @@ const SOME_POD = { POD_NAME: "pod-0", POD_IP: "127.0.0.1", HOST_IP: "127.0.0.1",
 /** Validates settings before nodes start with them. @throws SettingsError */
 export function checkSettings(text: string): void {
   const { values } = readProperties(text);
-  consoleConfig(processConfig(settingsOf(new Map(values), new Map(), SOME_POD).settings));
+  const config = processConfig(settingsOf(new Map(values), new Map(), SOME_POD).settings);
+  requireClosedNodePorts(config);
+  consoleConfig(config);
 }
 
 /** Validates only the names and values that need no file. @throws SettingsError */

@@ -53,6 +53,11 @@ export function processConfig(settings: Settings, machineName = "localhost"): Pr
   };
 }
 
+/** Separate from `processConfig`, with which commands also read a running node's settings. @throws SettingsError */
+export function requireClosedNodePorts({ exposure }: ProcessConfig): void {
+  if (exposure?.isRejected === true) throw new SettingsError(exposure.why);
+}
+
 function readEnsemble(settings: Settings): ZooKeeperConfig {
   const text = settings.text(CONNECT);
   if (text === null)

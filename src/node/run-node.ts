@@ -12,7 +12,7 @@ import { checkDirectories, checkVolumes, checkWritable, countLogs, fewFiles } fr
 import { checkNotEmptied } from "./emptied-directory.js";
 import { findEarlierData, dataDirectoriesOf } from "./find-earlier-data.js";
 import type { Roles } from "./node-process.js";
-import { processConfig, type ProcessConfig } from "./process-config.js";
+import { processConfig, requireClosedNodePorts, type ProcessConfig } from "./process-config.js";
 import { requireLogDirectory } from "./required-log-directory.js";
 import { hasRegistry } from "./schemas/registry-enabled-check.js";
 import type { Settings } from "./settings.js";
@@ -24,6 +24,7 @@ export async function runNode(
   onBroker?: Roles["onBroker"],
 ): Promise<void> {
   const configured = processConfig(settings);
+  requireClosedNodePorts(configured);
   const config = { ...configured, earlierData: findEarlierData(dataDirectoriesOf(configured)) };
   const web = consoleConfig(config);
   const registry = hasRegistry(config)

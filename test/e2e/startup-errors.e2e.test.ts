@@ -114,7 +114,7 @@ test("a cluster on directories in use is rejected with the reason, even if one d
   }
 });
 
-test("ACLs with an unprotected controller listener prevent a bootstrap, but only warn on a restart", async () => {
+test("ACLs with an unprotected controller listener prevent a bootstrap and a restart", async () => {
   const ports = await freePorts(2);
   const own = settingsOf(ports)
     .set("log.dirs", join(data, "exposed"))
@@ -123,15 +123,34 @@ test("ACLs with an unprotected controller listener prevent a bootstrap, but only
     const env = settingsEnvironment([...own, ...Object.entries(more)]);
     const { child, printed, ended } = launchKontiki(["node"], { env });
     child.stdout?.on("data", () => printed.stdout.includes('"event":"node-ready"') && child.kill("SIGTERM"));
-    return await ended.then((code) => `${printed.stdout}\nexit code ${code}`);
+    return await ended.then((code) => `${printed.all}\nexit code ${code}`);
   };
   const refused = await run();
-  expect(refused).toMatch(
-    /cannot bootstrap a cluster with these settings: .*CONTROLLER:SSL.*kontiki\.controller\.accepts=PLAINTEXT/,
-  );
+  expect(refused).toMatch(/ACLs are enabled, .*CONTROLLER:SSL.*kontiki\.controller\.accepts=PLAINTEXT/);
   expect(refused).toContain("exit code 1");
   expect(await run({ "kontiki.controller.accepts": "PLAINTEXT" })).toContain('"event":"node-ready"');
-  const running = await run();
-  expect(running).toContain('"event":"node-ready"');
-  expect(running).toMatch(/"level":"warn".*any client that reaches the controller listener CONTROLLER can change them/);
+  expect(await run()).toContain("exit code 1");
+});
+
+test("with authenticated clients, a node starts only if its controller port is off the network or declared private", async () => {
+  const [port = 0, controllerPort = 0] = await freePorts(2);
+  const run = async (host: string, more: { readonly [name: string]: string } = {}) => {
+    const settings = settingsOf([port, controllerPort])
+      .set("log.dirs", join(data, "authenticated"))
+      .set("listeners", `SASL_PLAINTEXT://127.0.0.1:${port},CONTROLLER://${host}:${controllerPort}`)
+      .set("advertised.listeners", `SASL_PLAINTEXT://127.0.0.1:${port}`)
+      .set("controller.quorum.voters", `1@127.0.0.1:${controllerPort}`)
+      .set("listener.security.protocol.map", "SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")
+      .set("inter.broker.listener.name", "SASL_PLAINTEXT")
+      .set("sasl.enabled.mechanisms", "SCRAM-SHA-512");
+    const env = settingsEnvironment([...settings, ...Object.entries(more)]);
+    const { child, printed, ended } = launchKontiki(["node"], { env });
+    child.stdout?.on("data", () => printed.stdout.includes('"event":"node-ready"') && child.kill("SIGTERM"));
+    return await ended.then((code) => `${printed.all}\nexit code ${code}`);
+  };
+  const rejected = /accepts anyone on the network.*kontiki\.controller\.accepts=PLAINTEXT[^]*exit code 1/;
+  expect(await run("")).toMatch(rejected);
+  expect(await run("127.0.0.1")).toContain('"event":"node-ready"');
+  expect(await run("")).toMatch(rejected);
+  expect(await run("", { "kontiki.controller.accepts": "PLAINTEXT" })).toContain('"event":"node-ready"');
 });

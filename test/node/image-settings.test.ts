@@ -160,7 +160,7 @@ test.each(files)("%s is accepted or rejected as docs/reference/image.md says", (
       : Object.entries(environment);
     const start = () => load(Object.fromEntries(pairs.map(([name, value]) => [String(name), String(value)])));
     if (/\| nothing +\|$/.test(row ?? "")) expect(start).not.toThrow();
-    else expect(start).toThrow(/KAFKA_/);
+    else expect(start).toThrow(/KAFKA_|KONTIKI_CONTROLLER_ACCEPTS/);
   }
 });
 

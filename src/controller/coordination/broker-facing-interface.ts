@@ -224,8 +224,6 @@ export interface BrokerRegistration {
   readonly cordoned?: boolean;
   /** The paths of `directories`, which the controller compares with a dynamic `cordoned.log.dirs`. */
   readonly logDirs?: readonly string[];
-  /** Explains why the ACLs could be bypassed through unprotected controllers. If set, a new cluster does not start. */
-  readonly exposed?: string;
   readonly previousBrokerEpoch: bigint; // -1n if unknown, 0n after a takeover or without logs
   /** The broker epoch in which each directory was shut down cleanly, if it was. */
   readonly cleanShutdowns?: readonly { readonly directory: Uuid; readonly epoch: bigint }[];

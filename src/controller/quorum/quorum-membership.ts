@@ -190,9 +190,6 @@ export class QuorumMembership implements Membership {
       this.#search.notActive(id, response);
       return this.#abandon(call); // during a failover, the busy controller may be slow to close the stream
     }
-    if (response.kind === "refused" && response.error === "CLUSTER_AUTHORIZATION_FAILED")
-      // Retrying would not help.
-      return this.world.halt(`cannot bootstrap a cluster with these settings: ${response.message}`);
     if (
       response.kind === "refused" &&
       response.error !== "REQUEST_TIMED_OUT" &&

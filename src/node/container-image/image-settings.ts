@@ -4,7 +4,7 @@
  */
 import { shellOutput, type ShellOutput } from "../../platform/host/process/run-shell-command.js";
 import { settingsSource, type SettingsSource } from "../load-settings.js";
-import { processConfig } from "../process-config.js";
+import { processConfig, requireClosedNodePorts } from "../process-config.js";
 import { isSettingName, SettingsError, type SettingsReport } from "../settings.js";
 import { applyTakeover } from "../kafka-migration-marker-file.js";
 import { applyEscapes } from "../env-backslash-escapes.js";
@@ -106,7 +106,7 @@ export function imageSource(
         const users = addBitnamiUsers(values, environment);
         const unmet = bitnamiWarnings(values, environment);
         const { settings, warnings, warningCodes } = plain.settle(read);
-        processConfig(settings);
+        requireClosedNodePorts(processConfig(settings));
         return {
           settings,
           warnings: [...warnings, ...literal, ...unmet],

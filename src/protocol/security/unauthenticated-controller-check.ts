@@ -1,10 +1,10 @@
 /**
- * Detects settings that enable ACLs but leave the controller listener unauthenticated, and explains how to secure it.
- * Any client that reaches such a listener counts as a node, and can change ACLs and users. Apache Kafka lets brokers
- * register on such a listener only if the anonymous user is authorized.
+ * Detects settings that enable ACLs or authentication but leave a port for nodes open, and explains how to secure it.
+ * Any client that reaches the controller listener counts as a node, and can change ACLs and users. Apache Kafka lets
+ * brokers register on such a listener only if the anonymous user is authorized.
  */
 import { ANONYMOUS, readSuperUsers } from "./principal.js";
-import type { SecuritySettingName, SettingLookup } from "./unauthenticated-listeners.js";
+import { nodePortBypass, type SecuritySettingName, type SettingLookup } from "./unauthenticated-listeners.js";
 
 const ACCEPTS = "kontiki.controller.accepts";
 const MAP = "listener.security.protocol.map";
@@ -12,7 +12,7 @@ const MAP = "listener.security.protocol.map";
 export interface Exposure {
   /** Describes the exposed listener and the settings that secure it. */
   readonly why: string;
-  /** Whether bootstrapping a new cluster must fail. Apache Kafka would also reject brokers with these settings. */
+  /** Whether the node must not start. Otherwise it warns. */
   readonly isRejected: boolean;
 }
 
@@ -21,6 +21,13 @@ export interface Exposure {
  * @returns null if the listener is secured, or declared to be protected by other means
  */
 export function exposureOf(setting: SettingLookup): Exposure | null {
+  const ofAcls = aclExposure(setting);
+  const why = ofAcls?.isRejected === true ? null : nodePortBypass(setting);
+  return why === null ? ofAcls : { why, isRejected: true };
+}
+
+/** The part of `exposureOf` that concerns ACLs. */
+export function aclExposure(setting: SettingLookup): Exposure | null {
   const itemsOf = (name: SecuritySettingName) =>
     (setting(name) ?? "")
       .toUpperCase()

@@ -13,9 +13,12 @@ export type SecuritySettingName =
   | "authorizer.class.name"
   | "control.plane.listener.name"
   | "controller.listener.names"
+  | "controller.quorum.bootstrap.servers"
+  | "controller.quorum.voters"
   | "inter.broker.listener.name"
   | "kontiki.controller.accepts"
   | "kontiki.coordination"
+  | "kontiki.quorum.address"
   | "listener.security.protocol.map"
   | "listeners"
   | "process.roles"
@@ -40,6 +43,14 @@ interface Listener {
 
 const MAP = "listener.security.protocol.map";
 const ACCEPTS = "kontiki.controller.accepts";
+const FULL = "full permissions";
+const QUORUM_ADDRESSES = [
+  "controller.quorum.voters",
+  "controller.quorum.bootstrap.servers",
+  "kontiki.quorum.address",
+] as const;
+/** Matches `NAME://host:port`, `id@host:port` and `host:port`, in upper case. */
+const LOOPBACK_ADDRESS = /(^|[/@])(LOCALHOST|127\.[^:A-Z]*(\{ID\})?|\[::1\]):[^:]*$/;
 const PROCEDURE = 'see "Listeners that bypass authentication" in docs/operate/security.md';
 
 /** Whether the node's settings show that the cluster authenticates clients. */
@@ -66,6 +77,35 @@ export function unauthenticatedListeners(setting: SettingLookup): readonly Unaut
       };
     });
   return [...open, ...openNodePort(setting)];
+}
+
+/**
+ * Explains why a node must not start, if other machines could bypass client authentication at a port that is meant for
+ * nodes: the RPC port or the inter-broker listener.
+ */
+export function nodePortBypass(setting: SettingLookup): string | null {
+  if (!authenticatesClients(setting) || items(setting, ACCEPTS).includes("PLAINTEXT")) return null;
+  const inner = interBrokerListener(setting)?.name;
+  const open = brokerListeners(setting)
+    .filter((one) => authentication(setting, one) !== "required" && anonymousPermissions(setting) === FULL)
+    .map(({ name }) => name)
+    .filter((name) => isOnNetwork(setting, name));
+  // A client listener that grants everything to everyone leaves nothing to bypass.
+  if (open.some((name) => name !== inner)) return null;
+  const rpc = openNodePort(setting)[0]?.listener;
+  if (rpc !== undefined && isOnNetwork(setting, rpc)) {
+    const port = rpc === inner ? `the RPC port next to listener ${rpc}` : `listener ${rpc}`;
+    return `clients authenticate, but ${port} accepts anyone on the network as a node, who could then change users and passwords: use TLS on ${rpc}. If only nodes can reach it, or until you have secured a running cluster, set ${ACCEPTS}=PLAINTEXT; ${PROCEDURE}`;
+  }
+  if (open.length === 0) return null;
+  return `clients authenticate, but the inter-broker listener ${inner} gives full permissions to anyone on the network: set inter.broker.listener.name to a listener that authenticates, and then remove ${inner}. Until you have secured a running cluster, set ${ACCEPTS}=${rpc === undefined ? "PLAINTEXT,SSL" : "PLAINTEXT"}; ${PROCEDURE}`;
+}
+
+/** Whether other machines can reach a listener. A broker judges the controllers' listener by their addresses. */
+function isOnNetwork(setting: SettingLookup, listener: string): boolean {
+  const own = items(setting, "listeners").filter((one) => one.startsWith(`${listener}://`));
+  const addresses = own.length > 0 ? own : QUORUM_ADDRESSES.flatMap((name) => items(setting, name));
+  return !addresses.every((address) => LOOPBACK_ADDRESS.test(address));
 }
 
 /** The names of the broker listeners without TLS. */
@@ -107,7 +147,7 @@ function anonymousPermissions(setting: SettingLookup): string {
   const principal = `${ANONYMOUS.type}:${ANONYMOUS.name}`;
   const superUsers = readSuperUsers(setting("super.users") ?? "");
   const isSuperUser = !("wrong" in superUsers) && superUsers.has(principal);
-  if ((setting("authorizer.class.name") ?? "") === "" || isSuperUser) return "full permissions";
+  if ((setting("authorizer.class.name") ?? "") === "" || isSuperUser) return FULL;
   return setting("allow.everyone.if.no.acl.found") === "true"
     ? "full permissions on every resource without ACLs"
     : `the permissions that ACLs grant to ${principal} or User:*`;
@@ -141,7 +181,9 @@ function listenerNames(setting: SettingLookup): readonly string[] {
 
 function protocolOf(setting: SettingLookup, listener: string): string {
   const pairs = items(setting, MAP).map((pair) => pair.split(":"));
-  return pairs.findLast(([name]) => name === listener)?.[1] ?? "PLAINTEXT";
+  return (
+    pairs.findLast(([name]) => name === listener)?.[1] ?? (/^(SSL|SASL_.*)$/.test(listener) ? listener : "PLAINTEXT")
+  );
 }
 
 function clientAuthSetting(listener: string): SecuritySettingName {

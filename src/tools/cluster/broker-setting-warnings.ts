@@ -1,7 +1,7 @@
 /** Checks broker settings for problems that `kontiki status` reports. */
 import { counted } from "../../platform/base/plurals.js";
 import { rackCount, type RackedBroker } from "../../platform/base/rack-spread.js";
-import { exposureOf } from "../../protocol/security/unauthenticated-controller-check.js";
+import { aclExposure } from "../../protocol/security/unauthenticated-controller-check.js";
 import { concurrentFlatMap } from "../../client/cluster/concurrent-flat-map.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { sharedLines } from "./broker-reported-problems.js";
@@ -100,7 +100,7 @@ export async function exposureNotes(clients: ReadonlyMap<number, KafkaClient>): 
   const found = await concurrentFlatMap(clients, async ([id, client]) => {
     const settings = await brokerSettings(client, id, ABOUT_ACCESS);
     if (!settings.has("kontiki.controller.accepts")) return []; // not Kontiki
-    const text = exposureOf((name) => settings.get(name) ?? null)?.why;
+    const text = aclExposure((name) => settings.get(name) ?? null)?.why;
     return text === undefined ? [] : [{ id, text }];
   });
   return sharedLines(found);

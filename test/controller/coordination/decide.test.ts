@@ -199,24 +199,6 @@ describe("registration", () => {
     });
   });
 
-  test("an exposed controller port that would bypass ACLs is rejected in a new cluster, but not in an existing one", () => {
-    const register = (model: Model) =>
-      decideRegister(
-        model.image,
-        { ...model.registering(4), exposed: "the controllers' port is open" },
-        "s",
-        REGISTER_START,
-        2_000,
-        model.context,
-      ).reply;
-    expect(register(new Model())).toMatchObject({
-      ok: false,
-      error: "CLUSTER_AUTHORIZATION_FAILED",
-      message: "the controllers' port is open",
-    });
-    expect(register(threeUp())).toMatchObject({ ok: true });
-  });
-
   test("an unfenced broker is not unfenced again, a fenced one not fenced again", () => {
     const model = threeUp();
     expect(unfenceBlock(model.image, nodeId(1), { from: START, limit: 2_000 }, model.context).records).toEqual([]);

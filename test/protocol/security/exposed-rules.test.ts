@@ -55,3 +55,51 @@ test.each<[string, { readonly [name: string]: string }]>([
 ])("a cluster that %s gets a warning but may start", (_, settings) => {
   expect(exposure(settings)).toMatchObject({ isRejected: false });
 });
+
+const MAP = "listener.security.protocol.map";
+const SASL = {
+  "authorizer.class.name": "",
+  listeners: "SASL_SSL://:9092,CONTROLLER://:9093",
+  "inter.broker.listener.name": "SASL_SSL",
+};
+const BROKER = { listeners: "SASL_SSL://:9092" };
+const OPEN_REPLICATION = {
+  listeners: "SASL_SSL://:9092,INNER://:9091,CONTROLLER://:9093",
+  "inter.broker.listener.name": "INNER",
+  [MAP]: "SASL_SSL:SASL_SSL,INNER:PLAINTEXT,CONTROLLER:SSL",
+};
+
+test.each<[string, RegExp, { readonly [name: string]: string }]>([
+  ["a plaintext controller listener", /listener CONTROLLER accepts anyone.*accepts=PLAINTEXT;/, {}],
+  ["remote plaintext controllers", /CONTROLLER/, { ...BROKER, "controller.quorum.voters": "1@localhost:1,2@k2:1" }],
+  ["a host that only resembles loopback", /CONTROLLER/, { ...BROKER, "controller.quorum.voters": "1@127.example:1" }],
+  [
+    "a dedicated controller",
+    /CONTROLLER/,
+    { "process.roles": "controller", listeners: "CONTROLLER://:9093", "sasl.enabled.mechanisms": "PLAIN" },
+  ],
+  ["an open inter-broker listener", /inter-broker listener INNER.*accepts=PLAINTEXT,SSL/, OPEN_REPLICATION],
+  [
+    "an open client listener on loopback only",
+    /CONTROLLER/,
+    { listeners: `${SASL.listeners},PLAINTEXT://127.0.0.1:9094` },
+  ],
+  [
+    "ZooKeeper mode without TLS",
+    /RPC port next to listener SASL_PLAINTEXT/,
+    { "kontiki.coordination": "zookeeper", listeners: "SASL_PLAINTEXT://:9092" },
+  ],
+])("with authenticated clients, %s stops the start", (_, why, settings) => {
+  expect(exposure({ ...SASL, ...settings })).toEqual({ isRejected: true, why: expect.stringMatching(why) });
+});
+
+test.each<[string, { readonly [name: string]: string }]>([
+  ["nodes use mTLS", { [MAP]: "SASL_SSL:SASL_SSL,CONTROLLER:SSL" }],
+  ["the controller listens on loopback", { listeners: "SASL_SSL://:9092,CONTROLLER://[::1]:9093" }],
+  ["its controllers are on loopback", { ...BROKER, "controller.quorum.voters": "1@localhost:1,2@127.0.0.2:1" }],
+  ["the port is declared private", { "kontiki.controller.accepts": "PLAINTEXT" }],
+  ["the cluster is being secured", { ...OPEN_REPLICATION, "kontiki.controller.accepts": "PLAINTEXT,SSL" }],
+  ["a client listener is open anyway", { listeners: `${SASL.listeners},PLAINTEXT://:9094` }],
+])("with authenticated clients, a node starts if %s", (_, settings) => {
+  expect(exposure({ ...SASL, ...settings })).toBeNull();
+});

@@ -64,8 +64,6 @@ function rejectionOf(image: ClusterImage, ask: Registering): Rejection | null {
     ask.directories.includes(NO_UUID)
   )
     return reject("INVALID_REGISTRATION", "directory ids are missing, reserved or duplicated");
-  if (ask.exposed !== undefined && image.brokers().length === 0)
-    return reject("CLUSTER_AUTHORIZATION_FAILED", ask.exposed); // an existing cluster may keep running this way
   const owner = image
     .brokers()
     .find((broker) => broker.id !== ask.nodeId && broker.directories.some((id) => ask.directories.includes(id)));

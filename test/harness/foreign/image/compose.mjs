@@ -8,6 +8,14 @@ import { makeCertificates } from "./certificates.mjs";
 import { roundTrip, withAdmin } from "./client.mjs";
 import { finished } from "./engine.mjs";
 
+const OPEN_NODE_PORT = {
+  refused: /accepts anyone on the network.*KONTIKI_CONTROLLER_ACCEPTS/,
+  change: [
+    [/KAFKA_NODE_ID/, "KONTIKI_CONTROLLER_ACCEPTS: PLAINTEXT\n      $&"],
+    [/- KAFKA_CFG_NODE_ID/, "- KONTIKI_CONTROLLER_ACCEPTS=PLAINTEXT\n      $&"],
+  ],
+};
+
 /**
  * By the file's number. refused: the message, before `change` is made. logins: mechanisms. partitions: of topics that must exist.
  * data: where the records must be, in a volume.
@@ -16,7 +24,7 @@ const EXPECTED = {
   "02": { data: "/tmp/kraft-combined-logs" },
   "03": { brokers: 3 },
   "04": { partitions: { orders: 3, prices: 3 } },
-  "06": { logins: ["plain"] },
+  "06": { logins: ["plain"], ...OPEN_NODE_PORT },
   "07": { data: "/var/lib/kafka/data" },
   "08": { data: "/var/lib/kafka/data" },
   "09": { partitions: { orders: 3 } },
@@ -27,16 +35,16 @@ const EXPECTED = {
   },
   11: { tls: "server" },
   12: { tls: "server" },
-  13: { logins: ["scram-sha-512"] },
+  13: { logins: ["scram-sha-512"], ...OPEN_NODE_PORT },
   14: { data: "/bitnami/kafka/data" },
   15: { data: "/bitnami/kafka/data" },
   16: {
     logins: ["plain", "scram-sha-256", "scram-sha-512"],
     refused: /KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP/,
-    change: [["CONTROLLER:SASL_PLAINTEXT", "CONTROLLER:PLAINTEXT"]],
+    change: [["CONTROLLER:SASL_PLAINTEXT", "CONTROLLER:PLAINTEXT"], ...OPEN_NODE_PORT.change],
   },
   17: { tls: "both" },
-  18: { tls: "server", logins: ["scram-sha-256"] },
+  18: { tls: "server", logins: ["scram-sha-256"], ...OPEN_NODE_PORT },
   19: { partitions: { orders: 3, prices: 1 }, data: "/kafka/data" },
 };
 
