@@ -80,6 +80,10 @@ class Leader implements RegistryLeader {
     this.#parser = new SchemaParser(this.#state, this.#thread, fingerprints);
   }
 
+  get highestId(): number {
+    return this.#state.highestId;
+  }
+
   replay(key: Uint8Array, value: Uint8Array | null): void {
     const keyText = asBuffer(key).toString();
     const reason = this.#state.replay(keyText, value === null ? null : asBuffer(value).toString());

@@ -42,7 +42,7 @@ export interface RegistryLog {
   readonly replayed: number;
   /** The state size at which new versions are rejected. */
   readonly bytesMax: number;
-  /** The highest id that deleted records may have assigned. Defaults to 0. */
+  /** The highest id that deleted or lost records may have assigned. Defaults to 0. */
   readonly idFloor?: number;
   /**
    * Appends the records as one batch, or returns "outdated" if other records have arrived since `replayed`. Stays
@@ -54,6 +54,8 @@ export interface RegistryLog {
 
 /** The registry's state and decisions during one leader epoch. */
 export interface RegistryLeader {
+  /** The highest schema id in the replayed records. */
+  readonly highestId: number;
   /** Applies a committed record from any writer, or skips it if unreadable. The buffers must not be retained. */
   replay(key: Uint8Array, value: Uint8Array | null): void;
   /** Never rejects, and responds within the call timeout even if a write is still pending. */

@@ -18,6 +18,8 @@ import type { LeaderLog } from "../replication/leader/led-partition-log.js";
 import { replayBatch, type Replayer } from "../shards/replay-coordinator-batch.js";
 import type { CoordinatorRecord } from "../shards/coordinator-shard.js";
 import type { SettingsReader } from "../../controller/metadata/broker-settings.js";
+import { idFloorAfterCopy } from "../../controller/metadata/schema-id-reuse-prevention.js";
+import { hasOriginMark } from "../../protocol/records/origin-mark.js";
 import { createRegistryLeader } from "./leader.js";
 import { BYTES_MAX_SETTING } from "./limits.js";
 import { ExternalWriterDetector, OWN_HEADER, type RegistryGroups } from "./external-writer-detector.js";
@@ -46,6 +48,7 @@ export class RegistryShard implements RegistryLog {
   #next: number;
   /** The base offset of the last batch that this shard wrote. At most one of its batches is unread at any time. */
   #ownBase = -1;
+  #idFloorAfterCopy = 0;
   #closed = false;
   readonly #waiting = new Set<() => void>();
   readonly #replayer: Replayer = {
@@ -75,7 +78,7 @@ export class RegistryShard implements RegistryLog {
   }
 
   get idFloor(): number {
-    return this.idFloorAt(this.log.start);
+    return Math.max(this.idFloorAt(this.log.start), this.#idFloorAfterCopy);
   }
 
   get bytesMax(): number {
@@ -169,6 +172,7 @@ export class RegistryShard implements RegistryLog {
             this.#others.noteStored(bytes.subarray(span.position, span.position + span.bytes), header);
           else if (header.baseOffset !== this.#ownBase) this.#others.noteArrival();
           replayBatch(this.#replayer, bytes, span);
+          if (hasOriginMark(header)) this.#idFloorAfterCopy = idFloorAfterCopy(this.leader.highestId);
         }
         this.#next = header.lastOffset + 1;
         if (slice.isOver(RECORD_STEPS * header.recordCount)) await slice.next();

@@ -23,6 +23,22 @@ export function schemasDeletedRecord(image: Image): MetadataRecord {
   return { kind: "config-changed", type: "broker", name: SCHEMA_IDS_ENTRY, changes };
 }
 
+/** Records from a bucket may have the ids of a registry that is in no backup, so new ids leave the first block. */
+export function skipFirstSchemaIds(image: Image): readonly MetadataRecord[] {
+  return deletionsIn(image) === 0 ? [schemasDeletedRecord(image)] : [];
+}
+
+/**
+ * The registry that a restored or copied `_schemas` came from may have assigned more ids afterwards.
+ *
+ * @param highestId the highest id in the restored or copied records
+ * @returns the number above which new schemas get their ids
+ */
+export function idFloorAfterCopy(highestId: number): number {
+  const block = Math.floor(highestId / BLOCK_IDS) + 1;
+  return block < BLOCKS ? block * BLOCK_IDS : 0;
+}
+
 /**
  * New schemas get ids above this number.
  *

@@ -21,7 +21,7 @@ async function ask(kafka: TestCluster, path: string, schema?: string): Promise<{
 const register = (kafka: TestCluster, subject: string, schema: string) =>
   ask(kafka, `/subjects/${subject}/versions`, schema);
 
-test("after a restore or a copy, old records decode with their schema, and schema ids continue", async () => {
+test("after a restore or a copy, old records decode with their schema, and new ids skip those that may be lost", async () => {
   const { source, store } = await stage({ schemas: true });
   await register(source, "notes-value", '"string"');
   expect(await register(source, "orders-value", ORDER)).toMatchObject({ id: 2 });
@@ -43,7 +43,8 @@ test("after a restore or a copy, old records decode with their schema, and schem
     const avro = formatOf("AVRO");
     const codec = avro.codec(avro.parse({ text: schema, imports: [] }, "lenient"));
     expect(codec.decode(bytes.subarray(5))).toBe('{"item":"tea"}');
-    expect(await register(target, "counts-value", '"long"')).toMatchObject({ id: 3 });
+    expect(await register(target, "counts-value", '"long"')).toMatchObject({ id: 1_000_001 });
+    expect(await register(target, "flags-value", '"boolean"')).toMatchObject({ id: 1_000_002 });
   }
 });
 

@@ -4,6 +4,7 @@ import { named } from "../../../platform/format/lists.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { INHERITED_OBJECTS_LEVEL, type MetadataRecord } from "../../metadata/records.js";
+import { skipFirstSchemaIds } from "../../metadata/schema-id-reuse-prevention.js";
 import { EMPTY_ROW, prefixesOf, type TierRow } from "../../metadata/tier-table.js";
 import type { AdminReply, CommandOf } from "../admin-command-types.js";
 import { PRODUCER_ID_LEAP } from "./after-quorum-recovery.js";
@@ -68,6 +69,7 @@ export function decideRestoreTopic(
   });
   for (const [partition, row] of rows.entries())
     records.push({ kind: "tier-changed", change: { op: "row", topicId, partition, row } });
+  records.push(...skipFirstSchemaIds(image));
   return {
     ...made,
     records: [...rise(image, INHERITED_OBJECTS_LEVEL), ...records, ...skipProducerIds(image, command)],

@@ -9,11 +9,10 @@
  */
 import type { Uuid } from "../../../platform/base/branded-id-types.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
+import { hasOriginMark, MARKED } from "../../../protocol/records/origin-mark.js";
 import { originOf } from "../../copy/convert-fetched-batches.js";
 import type { StoredLog } from "../manifest.js";
 
-/** The highest set bit of every mark. */
-const MARKED = 2 ** 30;
 /** How far a mark's epoch may exceed the backup's last epoch. An older or empty backup lacks the newer epochs. */
 const UNKNOWN_EPOCHS = 4_096;
 
@@ -24,8 +23,7 @@ export const markOfEpoch = (topicId: Uuid, epoch: number): number =>
   MARKED + ((originOf(`restored ${topicId}`) + Math.max(0, epoch)) % MARKED);
 
 /** @returns null if an ordinary producer wrote the batch */
-export const markOf = ({ producerId, baseSequence }: BatchHeader): number | null =>
-  producerId === -1n && baseSequence >= MARKED ? baseSequence : null;
+export const markOf = (header: BatchHeader): number | null => (hasOriginMark(header) ? header.baseSequence : null);
 
 export const lastEpochOf = ({ chunks }: Pick<StoredLog, "chunks">): number => chunks.at(-1)?.last.epoch ?? 0;
 
