@@ -1,4 +1,5 @@
 /** Derives the rules of a topic's replicas from its settings. */
+import { FIRST_PRODUCED_OFFSET } from "../../controller/metadata/offset-after-data-loss.js";
 import { demandsSchema, type EffectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { LogSettings } from "../log/partition-log.js";
@@ -15,6 +16,8 @@ export interface TopicRules {
   readonly timestampAfterMaxMs: number;
   readonly maxRecordBytes: number;
   readonly compression: "producer" | CodecName;
+  /** Produced records get at least this offset, because lower ones may belong to records that a restore lacks. */
+  readonly firstProducedOffset: number;
 }
 
 /**
@@ -62,6 +65,7 @@ export function topicRules(settings: EffectiveTopicSettings, producerExpirationM
     timestampBeforeMaxMs: settings.number("message.timestamp.before.max.ms"),
     timestampAfterMaxMs: settings.number("message.timestamp.after.max.ms"),
     maxRecordBytes: settings.number("max.decompressed.message.bytes"),
+    firstProducedOffset: settings.number(FIRST_PRODUCED_OFFSET),
     // Validated when it was set.
     compression:
       compression === "producer" ? "producer" : compression === "uncompressed" ? "none" : (compression as CodecName),

@@ -10,6 +10,8 @@ import {
   type Synonym,
 } from "./setting-layers.js";
 import { listOf, normalised } from "./parse-setting-value.js";
+import { FIRST_NEW_OFFSET_MAX } from "../../protocol/wire/internal/force-partition-recovery-api.js";
+import { FIRST_PRODUCED_OFFSET } from "./offset-after-data-loss.js";
 import { internalTopicSettings } from "./topic-name.js";
 import type { FlagName, ListName, NumberName } from "./setting-types.js";
 import { inheritedDefault, type BrokerSettingName } from "./broker-settings.js";
@@ -53,6 +55,7 @@ const TABLE = [
   // If true, a record is acknowledged once every in-sync replica has flushed it. If false, acknowledgements do not wait
   // for a flush, as in Kafka. See docs/concepts/guarantees.md.
   { name: "kontiki.acks.durable", type: "boolean", synonyms: [{ name: "kontiki.acks.durable" }] },
+  { name: FIRST_PRODUCED_OFFSET, type: "long", default: "0", min: 0, max: FIRST_NEW_OFFSET_MAX, synonyms: [], internal: true },
   { name: "kontiki.retention.under.pressure", type: "string", oneOf: ["delete", "keep"], synonyms: [{ name: "kontiki.retention.under.pressure" }] },
   { name: "leader.replication.throttled.replicas", type: "list", default: "", pattern: /^(\*|\d+:\d+)$/, synonyms: [] },
   { name: "local.retention.bytes", type: "long", min: -2, synonyms: [{ name: "log.local.retention.bytes" }] },

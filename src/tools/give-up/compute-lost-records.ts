@@ -11,6 +11,8 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
  */
 const MARGIN = 1_000_000_000;
 
+export const offsetAfterLoss = (known: number): number => (Math.ceil(known / MARGIN) + 1) * MARGIN;
+
 export interface Facts extends TopicPartition {
   readonly isInternal: boolean;
   readonly state: Pick<LostPartition, "partitionEpoch" | "leader" | "firstNewOffset" | "replicas" | "bucket">;
@@ -98,7 +100,7 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
     throw giveUpError(
       "the partition's last offset cannot be estimated, because the groups cannot be listed: specify --first-offset",
     );
-  return { ...plan, ...loss, firstNewOffset: firstOffset ?? (Math.ceil(known / MARGIN) + 1) * MARGIN };
+  return { ...plan, ...loss, firstNewOffset: firstOffset ?? offsetAfterLoss(known) };
 }
 
 /** A leader that is shorter than the bucket, or diverges from it, restarts at its end and aborts open transactions. */

@@ -37,6 +37,7 @@ import { CONFIRM_MS } from "./leader-reader.js";
 import { acknowledgement, failed, type Pending, rejected } from "./produce-outcome.js";
 import { ProducerAdmission } from "./producer-admission.js";
 import { idempotentHeader, RejectedSequences } from "./rejected-sequences.js";
+import { skipTo } from "./skip-lost-offsets.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
 
 export { acknowledgement, failed };
@@ -288,6 +289,7 @@ export class LeaderAppender {
     if (memoryError !== null) return rejected("NOT_ENOUGH_REPLICAS", memoryError);
     const countBefore = replica.log.producers.count;
     const nowMs = this.world.clock.wallMs();
+    if (replica.log.end < replica.rules.firstProducedOffset) skipTo(replica, replica.rules.firstProducedOffset, nowMs);
     const result = replica.log.appendAsLeader(batch, {
       epoch: role.view.epoch as Replica["log"]["lastEpoch"],
       nowMs,

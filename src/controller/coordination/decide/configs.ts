@@ -23,6 +23,7 @@ import {
 } from "../../metadata/group-settings.js";
 import type { ConfigType } from "../../metadata/image-interfaces.js";
 import { SCHEMA_VALIDATION_LEVEL, type MetadataRecord } from "../../metadata/records.js";
+import { FIRST_PRODUCED_OFFSET } from "../../metadata/offset-after-data-loss.js";
 import { replay } from "../../metadata/replay.js";
 import { invalidReason, listOf, normalised, readValue, type ValueRule } from "../../metadata/parse-setting-value.js";
 import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
@@ -262,7 +263,11 @@ function replacement(image: ClusterImage, resource: ConfigReplacement, context: 
     const wrong = value === null ? invalid(name, "a value is missing") : wrongChange(resource, name, value, context);
     if (wrong !== null) return wrong;
   }
-  const dropped = [...image.config(resource.type, resource.name).keys()].filter((name) => !given.has(name));
+  // DescribeConfigs hides this setting, so a client that replaces all settings cannot repeat it.
+  const stored = [...image.config(resource.type, resource.name).keys()].filter(
+    (name) => name !== FIRST_PRODUCED_OFFSET,
+  );
+  const dropped = stored.filter((name) => !given.has(name));
   return {
     ok: true,
     changes: [...given]

@@ -220,7 +220,9 @@ async function planTopics(
       };
     });
     const obstacles = found.flatMap((one, partition) => (one.do === "refuse" ? `${name}-${partition} ${one.why}` : []));
-    plans.push({ stored, name, cuts, isEmptied: await isEmptiedBy(store, cuts), origin, action, existing, obstacles });
+    const replacedEnd = action === "replace" ? found.reduce((max, { tail }) => Math.max(max, tail.end), 0) : 0;
+    const isEmptied = await isEmptiedBy(store, cuts);
+    plans.push({ stored, name, cuts, isEmptied, origin, action, existing, replacedEnd, obstacles });
   }
   return plans;
 }

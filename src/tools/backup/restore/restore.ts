@@ -44,6 +44,7 @@ import { type Plan, planRestore } from "./plan-restore.js";
 import { RestoreProgress, throwIfStopped, untilStopped } from "./restore-progress.js";
 import { restoreResult, stateText } from "./format-restore-summary.js";
 import { pressedTopics, pressureNote, requireDiskSpace } from "./disk-space.js";
+import { skipLostOffsets } from "./skip-lost-offsets.js";
 import { isGrowing, newTopic, planTopicSpecs, type TopicSpec } from "./topic-specs.js";
 import { addPartitions, configure, createTopic, deleteTopic } from "./topic-admin-requests.js";
 
@@ -132,6 +133,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   const { topics, notes } = settings === undefined ? checked : await checkTopics(job, plan);
 
   await pace.during(prepareTopics(side, topics, progress), "creating topics");
+  const aboutOffsets = await pace.during(skipLostOffsets(side, topics), "creating topics");
   const work = topics.flatMap((topic) => topic.cuts.map((cut) => ({ topic, cut, topicId: side.topicId(topic.name) })));
   const { records, ends } = await appendRecords(job, work);
   const pressed = await pressedTopics(side, topics);
@@ -170,6 +172,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
     notes: [
       ...notes,
       ...(pressed.length === 0 ? [] : [pressureNote(pressed, options)]),
+      ...aboutOffsets,
       ...found.notes,
       ...aboutMarker,
     ],

@@ -74,6 +74,8 @@ export interface TopicPlan {
    */
   readonly action: "create" | "fill" | "resume" | "keep" | "replace";
   readonly existing: Uuid | null;
+  /** The highest end offset in the topic that --replace deletes, or 0. */
+  readonly replacedEnd: number;
   /** The reasons why the restore cannot resume, one for each affected partition. */
   readonly obstacles: readonly string[];
 }
