@@ -23,6 +23,7 @@ import { groupSettings, readCluster, topicSettings } from "./read-cluster-metada
 import { positionOf, positions } from "./partition-offsets.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
 import { rejectionIn, TopicGone, UserError } from "../../client/cluster/errors.js";
+import { requireVisibleTopics } from "../copy/hidden-topics.js";
 import { clusterState } from "../reassign/cluster-state.js";
 import { SCHEMAS_LEFT_OUT } from "../schemas/schema-id-warnings.js";
 import { type Job, LogBackup } from "./log-backup.js";
@@ -192,7 +193,7 @@ class Backup {
     this.#scope = {
       topics,
       groups: options.without?.includes("groups") !== true && !denied.some(({ part }) => part === "groups"),
-      skipsDeniedGroups: topics !== null || options.ifAllowed?.includes("groups") === true,
+      skipsDeniedGroups: options.ifAllowed?.includes("groups") === true,
     };
   }
 
@@ -206,6 +207,7 @@ class Backup {
         retryFor(pace.clock, LONG, () => readEndOffsets(side, this.#scope)),
         "looking up offsets",
       );
+    await this.#requireAllTopics();
     const first = await check();
     await this.#inherit(first);
     for (let points = 1; ; points++) {
@@ -215,6 +217,7 @@ class Backup {
       await this.#extend(compacted, seen, 0, "reading compacted topics");
       const point = await pace.during(takePoint(side, this.#scope), "finding a consistent point");
       const described = await this.#describe(point);
+      await this.#requireAllTopics(); // an ACL may have changed while the compacted topics were read
       const tails = await this.#extend(described.filter(isCompacted), point, point.pointMs, "reading compacted topics");
       const gaps = tails.logs.filter((one) => one.hasGaps).map((one) => partitionKey(one.partitionRef));
       if (points < POINTS_MAX && (gaps.length > 0 || tails.changed.length > 0)) continue;
@@ -252,6 +255,11 @@ class Backup {
       };
       return { manifest: this.#manifest(point, contents, shortfall), point, logs };
     }
+  }
+
+  async #requireAllTopics(): Promise<void> {
+    if (this.#scope.topics !== null) return;
+    await requireVisibleTopics(this.job.side, { includes: (name) => !isInternal(name), mayIncludePrefix: () => true });
   }
 
   #manifest(point: Point, parts: Omit<Manifest, "header">, { warnings, wholly, partly }: Shortfall): Manifest {

@@ -110,7 +110,7 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
         found.flatMap((one) => one.groups),
         ends,
       );
-      const deniedGroups = found.flatMap((one) => one.rejected).sort();
+      const deniedGroups = [...new Set(found.flatMap((one) => one.rejected))].sort();
       return { pointMs, heldMs, topics, ends, groups, deniedGroups };
     } finally {
       for (const one of holders) one.close();
@@ -209,8 +209,8 @@ async function topicsOf(side: ClusterClient, scope: Scope): Promise<TopicEndOffs
 }
 
 /**
- * Reads the offsets of a coordinator's groups, excluding those in open transactions. For a user with cluster
- * permissions, ListGroups also returns groups that the user may not describe.
+ * Reads the offsets of a coordinator's groups, excluding those in open transactions. Only with DESCRIBE on the
+ * cluster does ListGroups also return the groups that the user may not describe.
  */
 async function groupsAt(coordinator: KafkaClient, { skipsDeniedGroups }: Scope) {
   const denied: string[] = [];
@@ -220,6 +220,10 @@ async function groupsAt(coordinator: KafkaClient, { skipsDeniedGroups }: Scope) 
     denied.push(group);
     return [];
   };
+  if (!(await coordinator.may("describe"))) {
+    const right = permissionOn(coordinator, "cluster", "describe");
+    skip("*", errorOf("cannot list all groups", { error: "CLUSTER_AUTHORIZATION_FAILED" }, right));
+  }
   const listed = await listGroups(coordinator);
   const namesOf = (isShare: boolean) =>
     listed.flatMap(({ group, type }) => ((type === "share") === isShare ? [group] : []));

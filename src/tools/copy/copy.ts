@@ -19,6 +19,7 @@ import type { CommandResult } from "../common/command-result.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { pressedTopics } from "./disk-usage.js";
+import { partitionsWithStaleKeys } from "./compare-compacted-keys.js";
 import { copyGroups } from "./copy-group-offsets.js";
 import { RecordCopyLoop } from "./record-copy-loop.js";
 import { arrivedText, planResult, progressText, resultOf } from "./format-progress-and-summary.js";
@@ -29,7 +30,7 @@ import {
   requireCurrentTopics,
 } from "../../client/cluster/stale-metadata-checks.js";
 import { retryFor, type RetryPolicy } from "../../client/cluster/retry.js";
-import { permissionFor } from "../../client/cluster/error-responses.js";
+import { permissionFor, permissionOn } from "../../client/cluster/error-responses.js";
 import { needsOf, checkDiskSpaceForCopy } from "./size-estimate.js";
 import { checkSchemas } from "./check-schema-ids.js";
 import { transactionalIdsOf } from "./source-transactional-ids.js";
@@ -140,6 +141,9 @@ export async function copy(
     });
     await during(records.run(), () => progressText(scope.partitions, spentMs(), follow));
     const { topics, partitions } = scope;
+    const staleKeys = final
+      ? await during(partitionsWithStaleKeys(sides, partitions), () => "comparing the keys of compacted topics")
+      : [];
     const ends = new Map(partitions.map(({ key, end }) => [key, end]));
     const copying = copyGroups(sides, { ...wanted, ends }).catch((error: unknown) => {
       if (error instanceof UserError) error.append(`\n  ${arrivedText(partitions)}`);
@@ -155,8 +159,11 @@ export async function copy(
       line.warn(
         `only the start offsets of share group ${someNames(shared)} are copied: later records are redelivered. Copy the group settings with "${source.aim("kontiki export")}" and "${target.aim("kontiki apply")}"`,
       );
+    const mayListGroups = options.groups !== null || (await source.anyBroker((client) => client.may("describe")));
     const found = {
+      staleKeys,
       hiddenGroups: hidden,
+      groupListingRight: mayListGroups ? null : permissionOn(source, "cluster", "describe"),
       unservedSchemas,
       unverifiedLeaders,
       transactionalIds: await listIds(),

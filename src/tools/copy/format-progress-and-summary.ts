@@ -7,6 +7,9 @@ import type { CommandResult } from "../common/command-result.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import { grantAdvice } from "../../client/cluster/error-responses.js";
+import type { Permission } from "../../client/cluster/request-failure-causes.js";
+import type { StaleKeys } from "./compare-compacted-keys.js";
 import { type CopiedGroup, isSetBack, type OffsetChange } from "./copy-group-offsets.js";
 import type { PartitionCopy } from "./partition-copy.js";
 import type { Needs } from "./size-estimate.js";
@@ -46,6 +49,9 @@ export interface Outcome {
   readonly groups: readonly CopiedGroup[];
   readonly rewind: readonly OffsetChange[];
   readonly hiddenGroups: readonly string[];
+  /** The permission that the user lacks to list all of the source's groups, or null. */
+  readonly groupListingRight: Permission | null;
+  readonly staleKeys: readonly StaleKeys[];
   readonly transactionalIds: TransactionalIds;
   /** Features in the copied `_schemas` topic that Kontiki's registry does not support. */
   readonly unservedSchemas?: readonly string[];
@@ -100,7 +106,6 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
     ...(expired.length === 0
       ? []
       : [`records beyond the source's retention have already been deleted from ${someNames(expired)}`]),
-    ...(hiddenGroups.length === 0 ? [] : [`${counted(hiddenGroups.length, "group")} could not be read`]),
     ...(unservedSchemas.length === 0 ? [] : ["Kontiki's registry cannot serve all of the schemas"]),
   ];
   const result =
@@ -166,6 +171,14 @@ function leftToDo(outcome: Outcome): readonly string[] {
     ["the source has new topics:", newTopics],
     ["the source has more partitions in", outgrown],
     ...(skipMissing ? [] : losses),
+    [
+      "the target has keys that the source has deleted, because their tombstones expired before they were copied; delete these topics in the target, and copy them again:",
+      outcome.staleKeys.map(({ key, count }) => `${key} (${counted(count, "key")})`),
+    ],
+    [
+      "this user may not describe these groups in the source; allow it, or select the groups with --group or --no-groups:",
+      outcome.hiddenGroups,
+    ],
     ["consumers still read from the source in", named("active")],
     ["the source has later offsets for", named("behind")],
     [
@@ -173,7 +186,13 @@ function leftToDo(outcome: Outcome): readonly string[] {
       named("ahead"),
     ],
   ] as const;
-  return lines.filter(([, names]) => names.length > 0).map(([what, names]) => `${what} ${someNames(names)}`);
+  const right = outcome.groupListingRight;
+  return [
+    ...lines.filter(([, names]) => names.length > 0).map(([what, names]) => `${what} ${someNames(names)}`),
+    ...(right === null
+      ? []
+      : [`this user may not list all of the source's groups${grantAdvice(right)}, or use --group or --no-groups`]),
+  ];
 }
 
 /** Formats the output of --dry-run. */

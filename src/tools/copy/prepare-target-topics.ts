@@ -13,6 +13,7 @@ import { originOf } from "./convert-fetched-batches.js";
 import { createTopic, shapeTopic } from "./create-topic.js";
 import { isOfCoordinator } from "./disk-usage.js";
 import { appendCopied, AppendDisconnected } from "./fetch-and-append-requests.js";
+import { requireVisibleTopics } from "./hidden-topics.js";
 import type { TopicSelection } from "./topic-selection.js";
 import {
   differences,
@@ -38,6 +39,8 @@ export interface TopicPlan {
   readonly sourceRetention: Retention;
   /** The target's limits, where they are below the source's; else Infinity. */
   readonly shorterRetention: Retention;
+  /** Whether the topic is compacted in the source. */
+  readonly isCompacted: boolean;
   /** Whether the topic is compacted in the target but not in the source. */
   readonly isCompactedOnlyThere: boolean;
 }
@@ -76,6 +79,7 @@ export async function planTopics(
   options: PlanOptions,
 ): Promise<readonly TopicPlan[]> {
   const { source, target } = both;
+  if (selection.isOpen) await requireVisibleTopics(source, selection);
   const inSource = (await source.lookUp(null)).map(({ name }) => name ?? "");
   const chosen = await chooseTopics(both, selection, inSource, options);
   const existing = new Set((await target.lookUp(null)).map(({ name }) => name));
@@ -175,9 +179,7 @@ async function chooseTopics(
   if (chosen.length > 0) return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
   if (unmatched.length === 0)
     throw new UserError(
-      selection.excludesAny(existing)
-        ? "--exclude leaves no topic to copy"
-        : "found no topics that this user is authorized to describe",
+      selection.excludesAny(existing) ? "--exclude leaves no topic to copy" : "found no topics",
     ).inCluster("source");
   warn("nothing to copy yet: waiting for a matching topic");
   return [];
@@ -241,6 +243,7 @@ function keeping(settings: readonly SourceSetting[], target: Settings) {
     isUploaded: isUploaded(target),
     sourceRetention: retentionOf(source),
     shorterRetention: shorterRetention(source, target),
+    isCompacted: compacts(source),
     isCompactedOnlyThere: compacts(target) && !compacts(source),
   };
 }

@@ -54,6 +54,12 @@ export class TopicSelection {
     return this.#isAll || this.#patterns.some(({ matches }) => matches(name));
   }
 
+  /** Whether a pattern or --all-topics may select a topic that begins with the prefix. */
+  mayIncludePrefix(prefix: string): boolean {
+    const isExcluded = this.#excluded.some(({ word }) => word.replaceAll("\\.", ".") === `${prefix}.*`);
+    return this.isOpen && !isInternal(prefix) && !isExcluded;
+  }
+
   /** Whether the topic is neither selected nor explicitly excluded. */
   omits(name: string): boolean {
     return !this.includes(name) && !this.#isExcluded(name);

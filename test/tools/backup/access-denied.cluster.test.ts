@@ -9,12 +9,14 @@ import { readCatalog, readManifest } from "../../../src/tools/backup/catalog.js"
 import { listBackups } from "../../../src/tools/backup/list.js";
 import { encodeManifest, manifestKey } from "../../../src/tools/backup/manifest.js";
 import { prune } from "../../../src/tools/backup/prune.js";
+import { copy } from "../../../src/tools/copy/copy.js";
 import { commit } from "../../../src/tools/copy/copy-group-offsets.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import * as own from "../../../src/protocol/wire/internal/backup-restore-apis.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";
-import { cluster, valuesOf } from "../../testing/kit/stage.js";
+import { cluster, until, valuesOf } from "../../testing/kit/stage.js";
+import { copied } from "../copy/stage.js";
 import { commandIn, messageOf, typed } from "./shell.js";
 import {
   backedUp,
@@ -68,13 +70,15 @@ test("without authentication, records are backed up and pruned, and the last bac
   expect(await withClient(target, (one) => describeUserScramCredentials(one, null))).toMatchObject([{ name: "alice" }]);
 });
 
-test("another team's inaccessible group is reported, and does not fail the backup of a topic", async () => {
+test("another team's inaccessible group fails a backup, unless --if-allowed accepts that", async () => {
   const { source, store, send } = await stage(OPEN);
   await send(["a"]);
   for (const group of ["billing", "payroll"]) await commitAt(source, group, 1);
   await reserve(source, { group: ["payroll"] });
-  const older = (await backedUp(source, store, { topics: ["orders"] })).data.id;
-  const { text } = await backedUp(source, store, { topics: ["orders"] });
+  await expect(backedUp(source, store, { topics: ["orders"] })).rejects.toThrow("use --if-allowed groups");
+  const lenient = { topics: ["orders"], ifAllowed: ["groups"] } as const;
+  const older = (await backedUp(source, store, lenient)).data.id;
+  const { text } = await backedUp(source, store, lenient);
   expect(text).toContain("warning: without the groups that its user may not describe: payroll");
   expect((await prune(store, clientWorld(), { keep: 1 })).data.backups).toEqual([older]);
   const target = await emptyCluster();
@@ -90,6 +94,48 @@ test("another team's inaccessible group is reported, and does not fail the backu
     topics: [{ offsets: 1 }],
     refused: [{ part: "groups", text: expect.stringContaining("without groups") }],
   });
+});
+
+test.each([
+  ["another user's ACL", { allow: ["somebody-else"], topic: ["payments"] }, "payments"],
+  ["a Deny", { deny: ["*"], topic: ["payments"] }, "payments"],
+  ["a Deny on a prefix", { deny: ["*"], topic: ["pay"], prefixed: true }, "pay*"],
+])("a topic that %s hides fails a backup or copy of all topics", async (_, rule, label) => {
+  const { source, store, send } = await stage({ ...OPEN, topics: { orders: {}, payments: {} } });
+  const target = await emptyCluster();
+  await send(["a"]);
+  const nightly = `kontiki backup create --to ${store.location} --keep 1`;
+  expect((await typed(nightly, source)).code).toBe(0);
+  await withClient(source, (one) => addAcls(one, rulesOf({ ...rule, operation: ["describe"] })));
+  const hidden = `ACLs hide topic ${label} from this user`;
+  await until(() => expect(copied({ source, target }, { topics: null, dryRun: true })).rejects.toThrow(hidden));
+  await expect(copied({ source, target }, { topics: ["orders|payments"] })).rejects.toThrow(hidden);
+  expect(await typed(nightly, source)).toEqual({ code: 1, said: expect.stringContaining(hidden) });
+  expect((await readCatalog(store)).headers).toMatchObject([{ topics: [{ name: "orders" }, { name: "payments" }] }]);
+  expect((await backedUp(source, store, { topics: ["orders"] })).data.warnings).toEqual([]);
+  expect((await copied({ source, target }, { topics: null, exclude: ["pay.*"], final: true })).exitCode).toBe(0);
+});
+
+test("without Describe on all topics and on the cluster, topics and groups must be named", async () => {
+  const settings = { ...AUTHORIZER, "super.users": "User:admin" };
+  const [kafka, store] = [await cluster({ settings, users: { admin: "admin", saver: "saver" } }), await folderStore()];
+  const [admin, saver] = [await logIn(kafka, "admin", "admin"), await logIn(kafka, "saver", "saver")];
+  const target = await emptyCluster();
+  const allow = (rule: object) => addAcls(admin, rulesOf({ allow: ["saver"], ...rule }));
+  const copyOf = (topics: readonly string[] | null, groups: readonly string[] | null) =>
+    withClient(target, (to) =>
+      copy({ source: saver, target: to }, { topics, groups, final: true, isStopped: () => false }, silentLine()),
+    );
+  await allow({ topic: ["orders"], operation: ["read", "describe-configs"] });
+  await allow({ cluster: true, operation: ["cluster-action"] });
+  await allow({ topic: ["__consumer_offsets"], operation: ["read", "describe-configs"] });
+  await until(async () => expect((await copyOf(["orders"], [])).exitCode).toBe(0));
+  expect(await copyOf(["orders"], null)).toMatchObject({ exitCode: 1, text: expect.stringContaining("may not list") });
+  await expect(backup(saver, store, { topics: ["orders"] }, silentLine())).rejects.toThrow("cannot list all groups");
+  await expect(copyOf(null, [])).rejects.toThrow("not authorized to describe all topics");
+  await expect(backup(saver, store, { topics: null }, silentLine())).rejects.toThrow("--topic '*'");
+  await allow({ topic: ["*"], operation: ["describe"] });
+  await until(() => expect(copyOf(null, [])).rejects.toThrow("cannot check whether an ACL hides a topic"));
 });
 
 test("each inaccessible part of the cluster is omitted separately, and only if --if-allowed lists it", async () => {

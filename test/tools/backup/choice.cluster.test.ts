@@ -87,7 +87,7 @@ test("a restore warns about deleted topics even in the backups of a cluster that
 test("--cluster chooses among clusters, and leaves the safeguards of --until on", async () => {
   const { store, old, next, newer } = await twoClusters();
   const [, offered] = offeredIn(await messageOf(restored(next, store)));
-  const restore = `kontiki restore --from ${store.location} --replace`;
+  const restore = `kontiki restore --from ${store.location} --replace --yes`;
   const tooEarly = await typed(`${restore} ${offered} --until 2001-01-01T00:00Z`, next);
   expect(tooEarly).toEqual({ code: 1, said: expect.stringContaining("all records are later than --until") });
   await expect(restored(next, store, { cluster: "other" })).rejects.toThrow(`backups exist for ${old.clusterId}`);

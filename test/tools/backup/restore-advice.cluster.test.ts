@@ -163,7 +163,7 @@ test("--replace needs --backup to replace a live topic with a log that a fast cl
     { length: 3 },
     { length: 3 },
   ]);
-  await follow(message, source, 1);
+  expect((await started(`${commandsIn(message)[1]} --yes`, source).ended).code).toBe(0);
   expect(await valuesOf(source)).toEqual(["0"]);
 });
 

@@ -158,7 +158,7 @@ test.each([1, 2, 3])("a standby ends up like a restore into an empty cluster, se
 test("a standby follows users, ACLs and quotas, and keeps its own", async () => {
   const settings = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "allow.everyone.if.no.acl.found": true,
+    "super.users": "User:admin",
   };
   const options = { settings, users: { admin: "secret" } };
   const [source, target, store] = [await emptyCluster(options), await emptyCluster(options), await folderStore()];

@@ -172,7 +172,7 @@ test("the source's transactional ids are reported, and the copy is complete even
   });
 });
 
-test("another team's group is reported and skipped, unless it was explicitly requested", async () => {
+test("another team's group leaves a copy incomplete, unless other groups are selected", async () => {
   const both = await stage({ settings: WITH_ACLS });
   for (const group of ["billing", "payroll"]) await setGroup(both.source, group, 1);
   await withClient(both.source, (one) =>
@@ -180,8 +180,9 @@ test("another team's group is reported and skipped, unless it was explicitly req
   );
   await until(() => expect(copied(both, { groups: ["payroll"] })).rejects.toThrow("GROUP_AUTHORIZATION_FAILED"));
   const { warnings, ...result } = await copied(both, { final: true });
-  expect(result).toMatchObject({ exitCode: 0, data: { groups: [{ group: "billing" }], hiddenGroups: ["payroll"] } });
-  expect(result.text).toMatch(/1 group could not be read$/);
+  expect(result).toMatchObject({ exitCode: 1, data: { groups: [{ group: "billing" }], hiddenGroups: ["payroll"] } });
+  expect(result.text).toMatch(/may not describe these groups.*: payroll$/);
+  expect((await copied(both, { final: true, groups: ["billing"] })).exitCode).toBe(0);
   await follow(warnings.join().replace("USER", "ANONYMOUS"));
   await until(async () => expect((await copied(both)).data.groups).toHaveLength(2));
 });

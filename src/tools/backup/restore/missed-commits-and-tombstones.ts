@@ -6,8 +6,8 @@
  * - A tombstone: compaction removed the tombstone and its key's values before a backup read it, and the restored log
  *   still has a value for that key.
  */
-import { createHash } from "node:crypto";
 import { eachRecord } from "../../../protocol/records/record-reader.js";
+import { countStaleKeys } from "../../copy/stale-keys.js";
 import type { TargetLog } from "../../copy/target-log.js";
 import { type Batch, endingOf } from "../data-file.js";
 import { type Chunk, settingOf, type StoredLog, type StoredTopic } from "../manifest.js";
@@ -17,8 +17,6 @@ import { hasRecordsIn, recordBatches } from "./read-target-log.js";
 
 /** The allowance for clock skew. */
 const MARGIN_MS = 60_000;
-/** Limits the memory for one partition's keys to about 200 MiB. */
-export const KEYS_MAX = 2_000_000;
 
 /** The boundary at which a backed-up log continues a previously restored log. */
 export interface Seam {
@@ -100,37 +98,14 @@ export function mayMissTombstone(topic: StoredTopic, log: StoredLog, at: number,
   return gaps.some(({ from, gapsSeenMs }) => from < at && gapsSeenMs >= goneMs);
 }
 
-/**
- * Iterates over both logs by offset, and keeps in memory only the keys of restored records that the backup lacks.
- * Resuming from the same backup therefore works with any number of keys.
- *
- * @returns the number of keys with a value in the restored log for which the backup has neither that record nor a later
- *   one, or null if more than `KEYS_MAX` keys had to be kept
- */
-export async function staleKeys(store: Store, { log, target, start, at }: Seam): Promise<number | null> {
-  const digest = (key: Uint8Array) => createHash("sha256").update(key).digest().toString("latin1", 0, 12);
-  const keys = new Set<string>();
-  const stored = storedRecords(store, log);
-  let next = await stored.next();
-  /** @returns whether the backup has a record at that offset */
-  const passTo = async (offset: number) => {
-    let last = -1;
-    for (; next.done !== true && next.value.offset <= offset; next = await stored.next()) {
-      last = next.value.offset;
-      if (keys.size > 0 && next.value.key !== null) keys.delete(digest(next.value.key));
-    }
-    return last === offset;
-  };
-  for await (const { bytes } of recordBatches(target, Math.max(start, log.start), at)) {
-    for (const { key, value, offset } of eachRecord(bytes)) {
-      if (key === null || offset < log.start || (await passTo(offset))) continue;
-      if (value === null) keys.delete(digest(key));
-      else keys.add(digest(key));
-    }
-    if (keys.size > KEYS_MAX) return null;
-  }
-  while (keys.size > 0 && next.done !== true) await passTo(next.value.offset);
-  return keys.size;
+/** Counts the keys with a value in the restored log for which the backup has neither that record nor a later one. */
+export function staleKeys(store: Store, seam: Seam): Promise<number> {
+  return countStaleKeys({ source: () => storedRecords(store, seam.log), target: () => restoredRecords(seam) });
+}
+
+async function* restoredRecords({ log, target, start, at }: Seam) {
+  for await (const { bytes } of recordBatches(target, Math.max(start, log.start), at))
+    for (const record of eachRecord(bytes)) if (record.offset >= log.start) yield record;
 }
 
 async function* storedRecords(store: Store, log: StoredLog) {

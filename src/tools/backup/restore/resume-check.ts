@@ -3,7 +3,7 @@
  * restore appends a batch only directly after a verified batch. If a log's last batch has this topic's origin mark, the
  * log therefore contains no records from other writers.
  */
-import { counted, thousands } from "../../../platform/base/plurals.js";
+import { counted } from "../../../platform/base/plurals.js";
 import { nullOnError } from "../../../client/cluster/errors.js";
 import type { TargetLog } from "../../copy/target-log.js";
 import { readCatalog, readManifest } from "../catalog.js";
@@ -12,7 +12,7 @@ import { type Chunk, type Header, type Manifest, settingOf, type StoredLog, type
 import type { Store } from "../store/store.js";
 import type { Cut } from "./committed-batches.js";
 import { epochOfMark, lastEpochOf, markOfBackup } from "./batch-origin-marks.js";
-import { KEYS_MAX, mayMissTombstone, missedCommit, type Seam, staleKeys } from "./missed-commits-and-tombstones.js";
+import { mayMissTombstone, missedCommit, type Seam, staleKeys } from "./missed-commits-and-tombstones.js";
 import { type Older, olderRecords, type Tail, tailOf } from "./read-target-log.js";
 
 export type Continuation =
@@ -70,8 +70,6 @@ export class ResumeCheck {
       return `lacks offset ${missed}: its transaction was open in the older backup, and is committed in this backup. Use --standby to make restores stop before open transactions`;
     if (!mayMissTombstone(topic, log, tail.end, this.header.pointMs)) return null;
     const stale = await staleKeys(this.store, seam);
-    if (stale === null)
-      return `may have deleted keys whose tombstones are not in any backup; this cannot be checked, because more than ${thousands(KEYS_MAX)} keys have changed`;
     return stale === 0
       ? null
       : `has ${counted(stale, "key")} that the source has deleted, but this backup has no matching tombstone: restore at intervals shorter than delete.retention.ms`;
