@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { batchesAfterRecovery } from "../../../src/controller/coordination/decide/after-quorum-recovery.js";
+import { schemaIdFloor } from "../../../src/controller/metadata/schema-id-reuse-prevention.js";
 import { applyTierChange, EMPTY_ROW, NO_TIERS, tierChangesOf } from "../../../src/controller/metadata/tier-table.js";
 import { assert } from "../../../src/platform/base/assert.js";
 import { nodeId } from "../../../src/platform/base/branded-id-types.js";
@@ -25,6 +26,14 @@ test("a restored topic starts above the stored epochs and producer ids, and shar
   model.run({ kind: "delete-topics", topics: [{ name: "a", id: null }] });
   restore(model, "tombstoned");
   expect([...model.image.topics()]).toEqual([]);
+});
+
+test("after a restore from a bucket, new schemas do not get the ids that its records may use", () => {
+  const model = new TierModel();
+  restore(model, "a", true);
+  expect(schemaIdFloor(model.image, 0)).toBe(0);
+  restore(model, "a");
+  expect(schemaIdFloor(model.image, 0)).toBe(1_000_000);
 });
 
 test("deleting a restored topic deletes the objects it was restored from only if it has claimed them", () => {
