@@ -54,7 +54,7 @@ export function deadLettersCommands(program: Command): void {
       "--to <topic>",
       "Append the records to this topic instead, such as a retry topic that only this group consumes",
     )
-    .option("--max <count>", "Stop after this many records", count)
+    .option("--max <count>", "Stop after this many records, including lost ones", count)
     .option("--from <topic>", FROM)
     .option(
       "--topic <name>",

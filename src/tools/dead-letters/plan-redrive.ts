@@ -2,16 +2,19 @@
 import { counted } from "../../platform/base/plurals.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { someNames } from "../../platform/format/lists.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
+import { describeShareGroupOffsets } from "../../client/admin/share-groups.js";
 import { configValues } from "../../client/admin/configs.js";
 import { ownersOf } from "../../client/admin/groups.js";
 import { nullOnError, UserError } from "../../client/cluster/errors.js";
+import { SHORT } from "../../client/cluster/retry.js";
 import { partitionOf } from "../../client/cluster/topic-partition.js";
 import type { ProgressLine } from "../common/prompts-and-progress.js";
 import { commandOn } from "../common/suggested-commands.js";
 import { readGroup } from "../groups/read-group-state.js";
 import { allGroups } from "../groups/list-and-describe.js";
 import { type DeadLetterTopic, lettersIn } from "./dead-letter-topic.js";
-import { progressGroup } from "./redrive-checkpoint.js";
+import { progressGroup } from "../groups/redrive-progress-group.js";
 
 const GROUPS_AT_ONCE = 8;
 const OFFSETS_RETENTION = "offsets.retention.minutes";
@@ -65,11 +68,16 @@ export async function planRedrive(
     (one) =>
       `${counted(waiting.get(one) ?? 0, "dead letter")} of topic ${one} will be skipped by this run and by later runs`,
   );
-  warnings.push(...(await expiredProgress(box, oldestUntrackedMs)));
+  const expired = await expiredProgress(box, oldestUntrackedMs);
+  warnings.push(...(expired.length > 0 ? expired : await deletedProgress(box)));
   const targets = new Map<string, number>();
   for (const topic of to === undefined ? sources : [to]) {
     if (topic === box.topic)
       throw new UserError(`records cannot be republished to ${topic}, which is the dead-letter topic`);
+    if (topic === SCHEMAS_TOPIC)
+      throw new UserError(
+        `records cannot be republished to ${topic}, where they could replace or delete schemas: specify another topic with --to`,
+      );
     const count = (await box.logs.pin(topic))?.partitionCount ?? 0;
     if (count === 0)
       throw new UserError(`topic ${topic} does not exist: create it, or specify another topic with --to`);
@@ -106,11 +114,24 @@ async function expiredProgress({ logs: { cluster }, group, topic }: DeadLetterTo
   });
   const minutes = Number(setting ?? OFFSETS_RETENTION_DEFAULT);
   if (cluster.clock.wallMs() - oldestMs < minutes * 60_000) return [];
-  const skip = commandOn("groups reset", progressGroup(group), "--topic", topic, "--to", "TIME");
   return [
-    `some dead letters are older than ${OFFSETS_RETENTION}, so the progress of an earlier redrive may have expired. If they were already redriven, skip them with "${skip}"`,
+    `some dead letters are older than ${OFFSETS_RETENTION}, so the progress of an earlier redrive may have expired. ${skipAdvice(group, topic)}`,
   ];
 }
+
+/** Another tool may have deleted the progress group. The share group's own state still counts the cleared records. */
+async function deletedProgress({ logs: { cluster }, group, topic, ranges }: DeadLetterTopic) {
+  if (ranges.some(({ hasProgress }) => hasProgress)) return [];
+  const offsets = await nullOnError(cluster.atCoordinator(group, (at) => describeShareGroupOffsets(at, group), SHORT));
+  const cleared = (offsets ?? []).reduce((sum, { givenUp }) => sum + (givenUp?.letteredDismissed ?? 0), 0);
+  if (cleared === 0) return [];
+  return [
+    `group ${group} has had ${counted(cleared, "dead letter")} redriven or dismissed, but ${progressGroup(group)} stores no progress, so finished jobs may run again. ${skipAdvice(group, topic)}`,
+  ];
+}
+
+const skipAdvice = (group: string, topic: string) =>
+  `If they were already redriven, skip them with "${commandOn("groups reset", progressGroup(group), "--topic", topic, "--to", "TIME")}"`;
 
 /**
  * Warns about side effects: a republished record is a new record for every consumer of the topic, and for compaction.

@@ -9,6 +9,7 @@ import { GroupLock } from "../../client/admin/group-lock.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { progressGroup } from "../groups/redrive-progress-group.js";
 import type { TargetTopic } from "./partition-client.js";
 
 /** The state of a target partition before records were appended to it. */
@@ -34,8 +35,6 @@ interface Commit {
   readonly offset: number;
   readonly metadata: string;
 }
-
-export const progressGroup = (group: string): string => `kontiki-redrive.${group}`;
 
 const anotherRun = () => new UserError("another redrive of this group is running, so this redrive has stopped");
 

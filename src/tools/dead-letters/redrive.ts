@@ -18,6 +18,8 @@ import { OriginalRecords } from "./original-records.js";
 import { type Choice, planRedrive } from "./plan-redrive.js";
 import { Republisher, Tally } from "./republish.js";
 
+const NAMED_LOST = 5;
+
 export interface RedriveOptions extends Choice {
   readonly from?: string;
   readonly max?: number;
@@ -29,7 +31,7 @@ export interface RedriveOptions extends Choice {
 }
 
 /** The output of `--json`. */
-export interface Redriven extends Omit<Tally, "letters"> {
+export interface Redriven extends Omit<Tally, "letters" | "records"> {
   readonly group: string;
   readonly topic: string;
   readonly dryRun: boolean;
@@ -76,7 +78,7 @@ export async function redrive(
       onProgress,
     };
     const republish = async () => {
-      for (const range of box.ranges) if (tally.putBack < max) await new Republisher(run, range).all();
+      for (const range of box.ranges) if (tally.records < max) await new Republisher(run, range).all();
     };
     try {
       if (total > 0)
@@ -116,8 +118,15 @@ function summary(tally: Tally, targets: readonly string[], dryRun: boolean): str
 }
 
 /** Describes the dead letters that were skipped, lost, or republished without headers. */
-export function exceptionsOf({ fromCopy, repeated, passedOver, gone, goneRecords }: Omit<Tally, "letters">): string[] {
-  const lost = someNames(goneRecords.map((one) => `${partitionKey(one)}@${one.offset}`));
+export function exceptionsOf({
+  fromCopy,
+  repeated,
+  passedOver,
+  gone,
+  goneRecords,
+}: Omit<Tally, "letters" | "records">): string[] {
+  const shown = goneRecords.slice(0, NAMED_LOST).map((one) => `${partitionKey(one)}@${one.offset}`);
+  const lost = shown.join(", ") + (gone > shown.length ? ` and ${thousands(gone - shown.length)} more` : "");
   const notes: readonly (readonly [number, string])[] = [
     [
       fromCopy,

@@ -42,6 +42,11 @@ export class Tally {
   gone = 0;
   readonly goneRecords: Letter["source"][] = [];
 
+  /** The records that count toward `max`. A lost record counts, because its dead letter is not offered again. */
+  get records(): number {
+    return this.putBack + this.gone;
+  }
+
   get letters(): number {
     return this.putBack + this.repeated + this.passedOver + this.gone;
   }
@@ -57,7 +62,7 @@ export interface Run {
   /** The number of records whose dead letters this run has processed, by source `partitionKey`. */
   readonly passed: Map<string, number>;
   readonly to: string | undefined;
-  /** The maximum number of records to republish. */
+  /** The maximum number of records to republish or find lost. */
   readonly max: number;
   readonly dryRun: boolean;
   onProgress(): void;
@@ -95,7 +100,7 @@ export class Republisher {
     await this.#findAlreadyRepublished();
     for await (const letter of lettersIn(box, this.range)) {
       const { offset } = letter.record;
-      if (tally.putBack >= max) {
+      if (tally.records >= max) {
         next = offset;
         break;
       }

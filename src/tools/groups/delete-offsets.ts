@@ -13,6 +13,7 @@ import { byPartition, partitionKey, partitionOf } from "../../client/cluster/top
 import { commandOn } from "../common/suggested-commands.js";
 import type { CommandResult } from "../common/command-result.js";
 import { lookUpGroup } from "./read-group-state.js";
+import { protectRedriveProgress } from "./redrive-progress-group.js";
 import { requireEmptyGroup } from "./reset.js";
 import type { Change, TopicChoice } from "./reset-plan.js";
 import { unknownGroup } from "./list-and-describe.js";
@@ -52,6 +53,7 @@ export async function planOffsetDeletion(
 ): Promise<OffsetDeletion> {
   const { membership, committed } = await lookUpGroup(client, group);
   if (isAbsent(membership) && committed.size === 0) throw await unknownGroup(client, group);
+  await protectRedriveProgress(client, group);
   const isShare = membership.type === "share";
   // A coordinator knows the subscriptions only of members that use the consumer protocol.
   if (isShare || (membership.protocolType ?? "consumer") !== "consumer")

@@ -7,6 +7,7 @@ import { rejectionIn, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { CommandResult } from "../common/command-result.js";
 import { lookUpGroup } from "./read-group-state.js";
+import { protectRedriveProgress } from "./redrive-progress-group.js";
 import { requireEmptyGroup } from "./reset.js";
 import { unknownGroup } from "./list-and-describe.js";
 
@@ -21,6 +22,7 @@ export async function deleteGroups(
     const { membership, committed } = await lookUpGroup(client, group);
     if (isAbsent(membership) && committed.size === 0) throw await unknownGroup(client, group);
     requireEmptyGroup(group, membership, dryRun ? "" : "; nothing was deleted");
+    if (committed.size > 0) await protectRedriveProgress(client, group, names);
     groups.push({ group, partitions: committed.size });
   }
   const rows = groups.map((one) => [one.group, one.partitions]);

@@ -1,6 +1,10 @@
 /** `kontiki dead-letters`, with dead letters that the brokers of a simulated cluster have written. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { GroupLock } from "../../../src/client/admin/group-lock.js";
+import { deleteGroup } from "../../../src/client/admin/groups.js";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
+import { deleteGroups } from "../../../src/tools/groups/delete.js";
+import { planOffsetDeletion } from "../../../src/tools/groups/delete-offsets.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { ProduceRequest } from "../../../src/protocol/wire/messages/00-produce.js";
 import { OffsetCommitRequest } from "../../../src/protocol/wire/messages/08-offset-commit.js";
@@ -268,6 +272,33 @@ describe("kontiki dead-letters", () => {
       expect(await valuesIn("mails")).toEqual(values);
     },
   );
+
+  test("counts lost records toward the maximum", async () => {
+    await begin();
+    await deleteRecords(3n);
+    expect((await putBack({ max: 2 })).data).toMatchObject({ putBack: 0, gone: 2, left: 2 });
+  });
+
+  test("never writes to the schema registry's topic", async () => {
+    await begin();
+    await expect(putBack({ to: "_schemas", ask: () => Promise.resolve(true) })).rejects.toThrow(
+      "replace or delete schemas",
+    );
+  });
+
+  test("keeps its progress group, and asks if another tool has deleted it", async () => {
+    await begin();
+    await putBack();
+    const group = "kontiki-redrive.mailers";
+    await cluster.withClient(1, async (client) => {
+      const topics = [{ topic: "dlq.mails", partitions: null }];
+      await expect(deleteGroups(client, [group], { dryRun: false })).rejects.toThrow("would run again");
+      await expect(planOffsetDeletion(client, group, topics)).rejects.toThrow("would run again");
+      await withCoordinator(client, group, (coordinator) => deleteGroup(coordinator, group));
+    });
+    await expect(putBack()).rejects.toThrow("nothing was republished");
+    expect(warnings).toEqual([expect.stringContaining("has had 4 dead letters redriven or dismissed")]);
+  });
 });
 
 /**
@@ -362,7 +393,7 @@ describe("a delayed Produce request of an interrupted redrive", () => {
     const ask = () => Promise.resolve(true);
     await cluster.createTopic("mails-retry", [1]);
     const original = vi.spyOn(OriginalRecords.prototype, "of").mockResolvedValueOnce(null);
-    const deliver = await interrupt({ to: "mails-retry", ask, max: 1 });
+    const deliver = await interrupt({ to: "mails-retry", ask, max: 2 });
     original.mockRestore();
     beforeProduce(deliver);
     await putBack({ to: "mails-retry", ask });
