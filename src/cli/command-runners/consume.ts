@@ -107,7 +107,10 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
           ...(options.group === undefined ? [] : [untilSignal()]),
         ]);
         const read = async (shown: typeof show, registry: RegistryClient | null = null) => {
-          const select = isFiltered ? await selection(client, registry, where, options) : undefined;
+          let hasSkipped = false;
+          const select = isFiltered
+            ? await selection(client, registry, where, options, () => (hasSkipped = true))
+            : undefined;
           await consume(
             client,
             topics,
@@ -115,6 +118,7 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
             { show: idle?.watch(shown) ?? shown, note: printLine },
           );
           where?.finish();
+          if (hasSkipped) throw new UserError("--key has skipped records: the output may be incomplete");
           if (isFiltered && printed === 0) note(`found no record ${where ? "that matches" : `with the key ${keys}`}`);
         };
         if (decoded.length === 0 && (!isFiltered || options.decode === false)) return read(show);
@@ -146,11 +150,12 @@ async function selection(
   registry: RegistryClient | null,
   where: ConsumeFilter | null,
   { key, mapEntries }: Given,
+  onKeySkipped: () => void,
 ): Promise<Select | undefined> {
   const { keyFilter } = await import("../../tools/records/key-filter.js");
   const { RecordDecoder } = await import("../../tools/schemas/record-decoder.js");
   const decoder = registry && new RecordDecoder(registry, clock);
-  const byKey = key === undefined ? undefined : keyFilter(key, decoder, note, mapEntries);
+  const byKey = key === undefined ? undefined : keyFilter(key, decoder, note, mapEntries, onKeySkipped);
   const byFields = where?.select(clock, decoder, mapEntries);
   return byKey && byFields ? async (records) => byFields(await byKey(records)) : (byKey ?? byFields);
 }

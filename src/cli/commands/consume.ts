@@ -93,12 +93,15 @@ export function consumeCommand(program: Command): void {
     )
     .option("--skip-missing", "With --no-follow or --until: continue even if records are deleted before they are read")
     .option("--max-messages, --max <count>", "Stop after this many records", integerBetween(1, Number.MAX_SAFE_INTEGER))
-    .option("--no-follow", "Stop at the current end of the topic")
+    .option(
+      "--no-follow",
+      "Stop at the current end of the topic; waits up to 30 seconds for open transactions, and then fails",
+    )
     .option(
       "--isolation-level <level>",
-      "read_committed excludes records of aborted and open transactions",
+      "read_uncommitted includes records of aborted and open transactions",
       parsed(oneOf("read_uncommitted", "read_committed")),
-      "read_uncommitted",
+      "read_committed",
     )
     .option(
       "-K, --key-separator <text>",
@@ -153,9 +156,8 @@ export function consumeCommand(program: Command): void {
         if (topics.length === 0) throw new UsageError("the topic name is empty");
         const committed = options.isolationLevel === "read_committed";
         const isStartNamed = ["from", "fromBeginning"].some((name) => command.getOptionValueSource(name) === "cli");
-        const isLevelNamed = command.getOptionValueSource("isolationLevel") !== "default";
         const { runConsume } = await import("../command-runners/consume.js");
-        await runConsume(topics, { ...options, committed, isStartNamed, isLevelNamed });
+        await runConsume(topics, { ...options, committed, isStartNamed, isLevelNamed: true });
       },
     );
 }

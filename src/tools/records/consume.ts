@@ -21,7 +21,7 @@ import { inTimeOrder, lastOfPartition } from "./last-records.js";
 import type { Printed } from "./consume-format-string.js";
 import { type Output, Printer } from "./printer.js";
 import { type From, ReadTopics, type Start } from "./read-topics.js";
-import { GIVE_UP_MS, PartitionReader, type ReadPlan } from "./partition-reader.js";
+import { blockedText, GIVE_UP_MS, openTransactionNote, PartitionReader, type ReadPlan } from "./partition-reader.js";
 
 export type { Consumed, Output };
 
@@ -117,7 +117,7 @@ async function readLast(topics: ReadTopics, count: number, plan: ReadPlan, print
         (remaining, record) => remaining - bytesOf(record),
         LAST_MAX_BYTES,
       );
-      const { records, end } = await tailOf(topics, partition, { ...plan, count, remainingBytes });
+      const { records, end } = await tailOf(topics, partition, { ...plan, count, remainingBytes }, printer.output);
       newest = inTimeOrder([...newest, ...records]).slice(-count);
       resume.set(partitionKey(partition), end);
     }
@@ -126,20 +126,32 @@ async function readLast(topics: ReadTopics, count: number, plan: ReadPlan, print
     all = [...all, ...newest];
   }
   await printer.print(inTimeOrder(all));
-  // Without `follow`, the reader has nothing to read, and only reports open transactions.
-  await new PartitionReader(topics, { ...plan, start: "beginning", resume, isAtEnd: !plan.follow }, printer).run();
+  if (plan.follow) await new PartitionReader(topics, { ...plan, start: "beginning", resume }, printer).run();
 }
 
 function tailOf(
   topics: ReadTopics,
   { topic, partition }: TopicPartition,
-  wanted: Pick<ReadPlan, "committed" | "select"> & { readonly count: number; readonly remainingBytes: number },
+  wanted: Pick<ReadPlan, "committed" | "select" | "follow"> & {
+    readonly count: number;
+    readonly remainingBytes: number;
+  },
+  output: Output,
 ): Promise<{ readonly records: readonly Consumed[]; readonly end: number }> {
   const { cluster } = topics;
+  /** The first high watermark, which a bounded read must reach. */
+  let watermark: number | undefined;
   const read = async (leader: KafkaClient) => {
-    const offsetAt = async (spec: "earliest" | "latest") =>
-      (await listTopicOffsets(leader, topic, [partition], spec, wanted)).get(partition) ?? 0;
+    const offsetAt = async (spec: "earliest" | "latest", committed = wanted.committed) =>
+      (await listTopicOffsets(leader, topic, [partition], spec, { committed })).get(partition) ?? 0;
+    const isFirst = watermark === undefined;
+    watermark ??= wanted.committed && !wanted.follow ? await offsetAt("latest", false) : 0;
     const [from, end] = [await offsetAt("earliest"), await offsetAt("latest")];
+    if (end < watermark) {
+      const name = topics.named([{ topic, partition }]);
+      if (isFirst) output.note(openTransactionNote(name, end, false));
+      throw new Retriable(blockedText(name));
+    }
     let { remainingBytes } = wanted;
     const keep = (record: Consumed) => {
       if ((remainingBytes -= bytesOf(record)) >= 0) return copyOf(record);

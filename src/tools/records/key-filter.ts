@@ -5,12 +5,16 @@ import { hasIntegerSize, integerForms, isPrintable } from "./binary-integers.js"
 import type { Consumed, Select } from "./fetch-records.js";
 import { isSameJson, jsonIn } from "./same-json.js";
 
-/** Matches the key's bytes, a binary integer, or the JSON of a key with a schema, where a string needs no quotes. */
+/**
+ * Matches the key's bytes, a binary integer, or the JSON of a key with a schema, where a string needs no quotes.
+ * @param onSkipped called for each record whose key could not be read
+ */
 export function keyFilter(
   texts: string | readonly string[],
   decoder: RecordDecoder | null,
   note: (text: string) => void,
   mapEntries?: MapEntries,
+  onSkipped?: () => void,
 ): Select {
   const wanted = [texts].flat().map((text) => ({ text, bytes: Buffer.from(text), json: jsonIn(text) }));
   const integers = wanted.flatMap(({ text }) => integerForms(text));
@@ -35,8 +39,10 @@ export function keyFilter(
       } else if (
         read?.kind === "unread" &&
         !(hasIntegerSize(raw) && ["unknown", "invalid-record"].includes(read.cause))
-      )
+      ) {
         noteOnce("unread", `--key skips records whose keys cannot be decoded: ${read.reason}`);
+        onSkipped?.();
+      }
     }
     return selected;
   };

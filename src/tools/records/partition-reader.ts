@@ -33,8 +33,6 @@ export interface ReadPlan {
   readonly resume?: ReadonlyMap<string, number>;
   /** The partitions to read, by `partitionKey`. Defaults to all partitions, including new ones. */
   readonly assigned?: ReadonlySet<string>;
-  /** Whether the offsets in `resume` are also the end offsets. */
-  readonly isAtEnd?: boolean;
   /** The exclusive end in each partition. It applies without `follow`. */
   readonly until?: Start | undefined;
   readonly select?: Select | undefined;
@@ -68,6 +66,8 @@ export class PartitionReader {
   #untilMs = 0;
   /** Partitions that were checked for open transactions. */
   readonly #checked = new Set<string>();
+  /** Since when an open transaction has kept a bounded read from its end, by `partitionKey`. */
+  readonly #blockedSinceMs = new Map<string, number>();
   /** How many partitions have no record to show at the start. */
   #emptyCount = 0;
 
@@ -171,7 +171,7 @@ export class PartitionReader {
 
   /** Finds each partition's start offset, or the nearest valid offset if the position is out of range. */
   async #locate(client: KafkaClient, topic: string, partitions: readonly number[]): Promise<void> {
-    const { start: from, follow, committed, select, isAtEnd = false } = this.plan;
+    const { start: from, follow, committed, select } = this.plan;
     const list = (spec: OffsetSpec, options = {}) => listTopicOffsets(client, topic, partitions, spec, options);
     const starts = await list("earliest");
     const ends = await list("latest", { committed });
@@ -184,7 +184,7 @@ export class PartitionReader {
       const [start = 0, end = 0, watermark = 0] = [starts, ends, watermarks].map((all) => all.get(partition));
       const first = async (): Promise<number> => {
         if (typeof from === "object" && "sinceMs" in from)
-          return [since?.get(partition) ?? -1].find((offset) => offset >= 0) ?? end;
+          return [since?.get(partition) ?? -1].find((offset) => offset >= 0) ?? watermark;
         // All its records were written after the command started.
         if (this.topics.isNew({ topic, partition })) return start;
         if (typeof from !== "object") return from === "beginning" ? start : from === "latest" ? end : from;
@@ -199,19 +199,20 @@ export class PartitionReader {
       // A committed offset beyond the log end is from an earlier incarnation of the log. Seeking to the end would skip
       // unread records.
       const isUsable = known !== undefined && (before !== undefined || known <= watermark);
-      const offset = isUsable ? clamp(known, start, watermark) : clamp(await first(), start, end);
+      const offset = isUsable ? clamp(known, start, watermark) : clamp(await first(), start, watermark);
       if (known !== undefined && offset !== known) this.#onMissing(name, known, offset, before);
       else if (known === undefined && typeof from === "number" && from > 0 && from < start)
         this.#onMissing(name, from, offset);
       const limit = typeof bound === "number" ? bound : (bounds?.get(partition) ?? -1);
-      const wanted = before?.end ?? (isAtEnd ? offset : limit < 0 ? end : Math.min(limit, end));
+      const wanted = before?.end ?? (limit < 0 ? watermark : Math.min(limit, watermark));
       const isTruncated = before !== undefined && offset < before.offset;
       const until = follow ? Infinity : isTruncated ? offset : wanted;
       this.#positions.set(key, { topic, partition, offset, end: until });
-      if (end < watermark && (limit < 0 || limit > end) && !this.#checked.has(key))
-        this.#noteOpenTransaction(name, end);
+      if (end < Math.min(watermark, until) && offset < until && !this.#checked.has(key))
+        this.#note(openTransactionNote(name, end, follow));
       this.#checked.add(key);
-      if (known === undefined && offset >= end && ++this.#emptyCount === this.#wanted.length) this.#noteNoRecords(end);
+      if (known === undefined && offset >= watermark && ++this.#emptyCount === this.#wanted.length)
+        this.#noteNoRecords(watermark);
     }
   }
 
@@ -225,10 +226,22 @@ export class PartitionReader {
     this.#note(`${text}: continuing at ${next}`);
   }
 
-  /** An open transaction hides all later committed records, and may be hanging. */
-  #noteOpenTransaction(name: string, offset: number): void {
-    const effect = this.plan.follow ? "later records are shown once the transaction ends" : "later records are omitted";
-    this.#note(`${name} has an open transaction at offset ${offset}: ${effect}; see "kontiki transactions list"`);
+  /** @throws UserError if only partitions remain that an open transaction has blocked for `GIVE_UP_MS` */
+  #checkBlocked(fetched: readonly Fetched[]): void {
+    const nowMs = this.#nowMs();
+    for (const { range, stable } of fetched) {
+      const key = partitionKey(range);
+      if (stable < 0 || stable > range.from) this.#blockedSinceMs.delete(key);
+      else if (!this.#blockedSinceMs.has(key)) this.#blockedSinceMs.set(key, nowMs);
+    }
+    if (this.#blockedSinceMs.size === 0) return;
+    const unread = this.#wanted.filter((one) => !this.#isRead(one));
+    const isStuck = (one: TopicPartition) =>
+      nowMs - (this.#blockedSinceMs.get(partitionKey(one)) ?? nowMs) >= GIVE_UP_MS;
+    if (unread.length > 0 && unread.every(isStuck))
+      throw new UserError(
+        `could not read everything within ${GIVE_UP_MS / 1000} s: ${blockedText(this.topics.named(unread))}`,
+      );
   }
 
   #noteNoRecords(end: number): void {
@@ -260,6 +273,7 @@ export class PartitionReader {
       if (error === "out-of-range") await this.#locate(client, range.topic, [range.partition]);
       else if (error !== null) throw error;
     }
+    if (this.plan.committed && !this.plan.follow && !this.#isOver) this.#checkBlocked(fetched);
   }
 
   async #print({ range, batches }: Fetched): Promise<void> {
@@ -295,5 +309,16 @@ export class PartitionReader {
     return this.topics.cluster.clock.nowMs();
   }
 }
+
+/** An open transaction hides all later records, including committed ones, and may be hanging. */
+export function openTransactionNote(name: string, offset: number, follow: boolean): string {
+  const effect = follow
+    ? "later records are shown once the transaction ends"
+    : `waiting up to ${GIVE_UP_MS / 1000} s for it to end`;
+  return `${name} has an open transaction at offset ${offset}: ${effect}; see "kontiki transactions list"`;
+}
+
+export const blockedText = (name: string): string =>
+  `an open transaction hides the last records of ${name}; "kontiki transactions list" shows it, and --isolation-level read_uncommitted reads past it`;
 
 const clamp = (offset: number, min: number, max: number): number => Math.min(Math.max(offset, min), max);

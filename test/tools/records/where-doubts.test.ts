@@ -33,13 +33,46 @@ function decoderFor(schema: string): RecordDecoder {
   return new RecordDecoder(new RegistryClient({ name: "registry", call }), clock);
 }
 
-async function run(text: string, all: readonly Data[], decoder: RecordDecoder | null = null) {
+async function run(
+  text: string,
+  all: readonly Data[],
+  decoder: RecordDecoder | null = null,
+  end: "report" | "finish" = "report",
+) {
   const notes: string[] = [];
   const filter = new ConsumeFilter(text, (note) => notes.push(note));
   const selected = await filter.select(clock, decoder)(recordsOf(all));
-  filter.finish();
+  filter[end]();
   return { offsets: selected.map(({ offset }) => offset), notes: notes.join("\n") };
 }
+
+test.each([
+  ['{"b":1}', true],
+  ['{"a":null}', true],
+  ['{"a":7}', true],
+  ['{"a":{"n":null}}', true],
+  [null, true],
+  ['{"a":{"n":1', false],
+  ['{"a":{"n":"many"}}', false],
+])("a filter that leaves out %s succeeds: %s", async (data, isComplete) => {
+  const filter = new ConsumeFilter("value.a.n > 0", () => undefined);
+  expect(await filter.select(clock, null)(recordsOf(['{"a":{"n":1}}', data]))).toHaveLength(1);
+  if (isComplete) filter.finish();
+  else expect(() => filter.finish()).toThrow("the output may be incomplete");
+});
+
+test("--key reports a key that it cannot decode", async () => {
+  let skipped = 0;
+  const select = keyFilter(
+    "k",
+    decoderFor('"string"'),
+    () => undefined,
+    undefined,
+    () => skipped++,
+  );
+  await select(recordsOf(["other", Buffer.from([0, 0, 0, 0, 1, 40, 1])]));
+  expect(skipped).toBe(1);
+});
 
 function reportOf(text: string, all: readonly Data[], zoneOffsetMs = 0) {
   const filter = new RecordFilter(text, { steps: 1e5, partBytes: 1e5 }, () => zoneOffsetMs);
@@ -86,7 +119,7 @@ test("--key finds text and binary integers, and notes a match that may be text",
 test("eight bytes that do not match their schema are corrupt unless the filter compares them with a number", async () => {
   const decoder = decoderFor('"double"');
   expect((await run("key != null && key > 5", [long(20_000_001)], decoder)).offsets).toEqual([0]);
-  await expect(run("value.a > 5", [long(20_000_001)], decoder)).rejects.toThrow("has skipped records");
+  await expect(run("value.a > 5", [long(20_000_001)], decoder, "finish")).rejects.toThrow("has skipped records");
 });
 
 test("eight bytes that match their schema keep its meaning", async () => {
@@ -106,7 +139,7 @@ test.each<[string, readonly Data[], number[], RegExp]>([
   ["has(value.a) && value.a > 0", ['{"a":1}', "{}", null], [0], /^$/],
   ["value.a > 0", ['{"a":1}', null], [0], /^$/],
   ["value.a != 2", ['{"a":1}', "{}", "{}"], [0], /^value.a .* for 2 records, such as t-0 at offset 1: no such field$/],
-  ["value.a > 0", ['{"a":1}', '{"a":null}'], [0], /for 1 record, t-0 at offset 1: wrong types/],
+  ["value.a > 0", ['{"a":1}', '{"a":null}'], [0], /for 1 record, t-0 at offset 1: an operand is null/],
   ["value.a == 1", ['{"a":1}', '{"a":true}', '{"a":null}'], [0], /for 1 record.*compares a boolean with a number$/],
   ["value.a > 0", ['{"a":1,"b":NaN}', '{"a":Infinity}', '{"a":1,"b":"\t\\n"}', '{"a":NaN}'], [0, 1, 2], /^$/],
   ['value.a == "Zürich"', [Buffer.from('{"a":"Zürich"}', "latin1")], [0], /^value was read as Latin-1 for 1 record/],

@@ -76,7 +76,7 @@ export class ConsumeFilter {
   /** @throws UserError if matching records may be missing from the output */
   finish(): void {
     this.report();
-    if (this.#filter.skipped !== null) throw new UserError("--where has skipped records: the output may be incomplete");
+    if (this.#filter.isIncomplete) throw new UserError("--where has skipped records: the output may be incomplete");
   }
 
   /** @throws Undecided */

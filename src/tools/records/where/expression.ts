@@ -19,9 +19,13 @@ const NULL_PARENT = new Failure("its parent is null");
 /** A tombstone certainly has no fields, so this failure is not counted. */
 const TOMBSTONE = new Failure("the key or value is null");
 const NOT_OBJECT = new Failure("its parent is not a valid JSON object");
+const NULL_OPERAND = new Failure("an operand is null");
+const SCALAR_PARENT = new Failure("its parent is not an object");
 /** Tombstones and stray text cause these failures, so any other one makes a better hint. */
 const isStray = ({ reason }: Failure) => reason === TOMBSTONE.reason || reason === NOT_OBJECT.reason;
-const isAbsent = ({ reason }: Failure) => [MISSING, NULL_PARENT, TOMBSTONE].some((one) => one.reason === reason);
+/** Whether the record was read, and lacks the field. */
+export const isAbsent = ({ reason }: Pick<Doubt, "reason">): boolean =>
+  [MISSING, NULL_PARENT, NULL_OPERAND, SCALAR_PARENT, TOMBSTONE].some((one) => one.reason === reason);
 
 export interface ExpressionOptions {
   /** The budget for each record. */
@@ -224,7 +228,11 @@ function regexOf(node: Node): LinearRegex {
 function applied(operation: Operation, operands: readonly Evaluate[]): Evaluate {
   return (scope) => {
     const values = operands.map((one) => one(scope));
-    return values.find((one) => one instanceof Failure) ?? operation(values);
+    const failure = values.find((one) => one instanceof Failure);
+    if (failure !== undefined) return failure;
+    const result = operation(values);
+    // A null field, as in an optional Avro field, is as absent as a missing one.
+    return result instanceof Failure && !isAbsent(result) && values.includes(null) ? NULL_OPERAND : result;
   };
 }
 
@@ -241,9 +249,10 @@ function checkLiteral(node: Node, convert: (value: unknown) => unknown): void {
 }
 
 function fieldOf(parentNode: Node, parent: unknown, name: unknown): unknown {
-  if (parent === null) return parentNode.op === "id" && /^(key|value)$/.test(parentNode.args) ? TOMBSTONE : NULL_PARENT;
+  const isPart = parentNode.op === "id" && /^(key|value)$/.test(parentNode.args);
+  if (parent === null) return isPart ? TOMBSTONE : NULL_PARENT;
   if (isList(parent)) return typeof name === "bigint" && Number(name) in parent ? parent[Number(name)] : MISSING;
-  if (!isMap(parent)) return NOT_OBJECT;
+  if (!isMap(parent)) return isPart ? NOT_OBJECT : SCALAR_PARENT;
   return parent.has(name) ? parent.get(name) : MISSING;
 }
 
@@ -253,7 +262,9 @@ function shortCircuit<T>(decisive: boolean, items: readonly T[], evaluate: (item
   for (const item of items) {
     const result = asBoolean(evaluate(item));
     if (result === decisive) return decisive;
-    if (result instanceof Failure) failure ??= result;
+    // A missing field must not hide a value that could not be read.
+    if (result instanceof Failure && (failure === undefined || (isAbsent(failure) && !isAbsent(result))))
+      failure = result;
   }
   return failure ?? !decisive;
 }

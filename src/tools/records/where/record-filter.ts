@@ -12,7 +12,7 @@ import { hasIntegerSize } from "../binary-integers.js";
 import { jsonIn } from "../same-json.js";
 import { InvalidExpression } from "./cel.js";
 import type { Warn, ZoneOffsetMs } from "./conversions.js";
-import { Expression, Undecided } from "./expression.js";
+import { Expression, isAbsent, Undecided } from "./expression.js";
 import { integerOrCorrupt, IntegerReader } from "./integer-reader.js";
 
 const EXAMPLE = 'value.status == "FAILED" && value.total > 100';
@@ -70,6 +70,7 @@ export class RecordFilter {
   /** The doubts about the current record. */
   #doubts: Doubt[] = [];
   #skipped: string | null = null;
+  #isIncomplete = false;
 
   /** @throws UsageError with the position of the mistake and an example */
   constructor(
@@ -101,6 +102,11 @@ export class RecordFilter {
     return this.#skipped;
   }
 
+  /** Whether a record was left out because it could not be read or evaluated. A missing field does not count. */
+  get isIncomplete(): boolean {
+    return this.#isIncomplete;
+  }
+
   /** Takes a key or value as evidence of whether the topic has binary integers, before any record is evaluated. */
   observe(topic: string, name: RecordPart, bytes: Uint8Array | null, isDecoded: boolean): void {
     this.#integers.observe(`${topic} ${name}`, bytes, isDecoded);
@@ -121,6 +127,7 @@ export class RecordFilter {
       this.#doubts = [{ subject: "the filter", guess: null, reason: error.message }];
     }
     if (this.#doubts.length > 0) this.#count(positionOf(record));
+    this.#isIncomplete ||= !isMatch && this.#doubts.some((doubt) => doubt.guess === null && !isAbsent(doubt));
     return isMatch;
   }
 
