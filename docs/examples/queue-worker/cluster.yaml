@@ -8,6 +8,5 @@ topics:
 groups:
   mailers:
     config:
-      share.auto.offset.reset: earliest # The default skips jobs that were sent before the first worker started.
       errors.deadletterqueue.topic.name: dlq.mails
       errors.deadletterqueue.copy.record.enable: true

@@ -38,6 +38,7 @@ export function brokerStateOf(
     troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["see the broker's log for the reason"],
     registry: isRegistryOn(settings) ? "on" : "off",
     hasReplicationReport: replicas.progress.hasReport,
+    hasQueueDefaults: true,
     hasBucket: tier.bucket.store !== null,
     hasTierReport: tier.isUsed,
     tierReportVersion: DescribeTierRequest.versions[1],

@@ -23,6 +23,8 @@ import { SharePartition } from "./share-partition.js";
 
 export interface FetchOptions extends Demand {
   readonly member: Omit<Holder, "sinceMs">;
+  /** Whether the member asks for the defaults of a queue. */
+  readonly isQueue: boolean;
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;

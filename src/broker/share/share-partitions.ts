@@ -47,6 +47,8 @@ const SWEEP_MS = 30_000;
 interface Group {
   readonly partitions: Map<string, SharePartition>;
   readonly rules: () => GroupRules;
+  /** Whether a member has asked for the defaults of a queue. Members share their records, so it applies to all. */
+  isQueue: boolean;
 }
 
 export class SharePartitions {
@@ -99,7 +101,8 @@ export class SharePartitions {
     partitions: readonly SessionPartition[],
     options: FetchOptions,
   ): Promise<FetchOutcome> {
-    const parts = { replicas: this.parts.replicas, open: (of: SessionPartition) => this.#open(session.groupId, of) };
+    const open = (of: SessionPartition) => this.#open(session.groupId, of, options.isQueue);
+    const parts = { replicas: this.parts.replicas, open };
     this.#waitingFetches++;
     const outcome = await new ShareFetch(this.world, parts, partitions, options).run();
     this.#waitingFetches--;
@@ -127,9 +130,19 @@ export class SharePartitions {
     for (const partition of this.partitions()) partition.close(NOT_LEADER);
   }
 
-  #open(groupId: string, { topicId, partition, reported }: SessionPartition): SharePartition | Rejection {
+  #open(
+    groupId: string,
+    { topicId, partition, reported }: SessionPartition,
+    isQueue: boolean,
+  ): SharePartition | Rejection {
     const key = keyOf(topicId, partition);
-    const known = this.#groups.get(groupId)?.partitions.get(key);
+    const group: Group = this.#groups.get(groupId) ?? {
+      partitions: new Map(),
+      rules: this.#rulesOf(groupId, () => group.isQueue),
+      isQueue,
+    };
+    group.isQueue ||= isQueue;
+    const known = group.partitions.get(key);
     if (known !== undefined) {
       // The partition is new in this session, and its offsets may have been altered while the group was empty.
       if (reported === null) known.validate();
@@ -142,7 +155,6 @@ export class SharePartitions {
       memory.noteRejection(groupAsClient(groupId));
       return rejection("NOT_LEADER_OR_FOLLOWER", "This broker has reached its memory limit for share partitions.");
     }
-    const group = this.#groups.get(groupId) ?? { partitions: new Map(), rules: this.#rulesOf(groupId) };
     const onClosed = () => {
       group.partitions.delete(key);
       if (group.partitions.size === 0) this.#groups.delete(groupId);
@@ -168,14 +180,18 @@ export class SharePartitions {
   }
 
   /** Returns a getter for the group's settings, which caches them until the metadata image changes. */
-  #rulesOf(groupId: string): () => GroupRules {
+  #rulesOf(groupId: string, asksQueue = () => false): () => GroupRules {
     const { coordination, settings, deadLetters } = this.parts;
-    let known: { readonly image: unknown; readonly rules: GroupRules } | null = null;
+    let known: { readonly image: unknown; readonly isQueue: boolean; readonly rules: GroupRules } | null = null;
     return () => {
       const { image } = coordination;
-      if (known?.image === image) return known.rules;
-      const rules = { ...shareGroupSettings(image, groupId, settings), hasDeadLetters: deadLetters.isEnabled(groupId) };
-      known = { image, rules };
+      const isQueue = asksQueue();
+      if (known?.image === image && known.isQueue === isQueue) return known.rules;
+      const rules = {
+        ...shareGroupSettings(image, groupId, settings, isQueue),
+        hasDeadLetters: deadLetters.isEnabled(groupId),
+      };
+      known = { image, isQueue, rules };
       return rules;
     };
   }

@@ -55,7 +55,7 @@ export class BrokerConnections {
     const { world, settings } = this.context;
     const options = {
       clientId: settings.clientId,
-      software: { name: "kontiki-queue", version: VERSION },
+      software: { name: "kontiki-queue", version: VERSION, asksState: true },
       timeoutMs,
       ...(settings.tlsFor && { tls: settings.tlsFor(address.host) }),
       ...(settings.login && { login: withTokenTimeout(settings.login, this.context) }),

@@ -25,6 +25,7 @@ import { deliveriesOf } from "./extract-acquired-records.js";
 import { type Fetched, HeldLocks } from "./held-locks.js";
 import { keyOf, type PartitionRef } from "./acquisition-lock.js";
 import { QueueError } from "./queue-error.js";
+import { ensureQueueDefaults } from "./startup-checks.js";
 
 const REQUEST_MS = 30_000;
 /**
@@ -185,6 +186,7 @@ export class ShareSession {
       batchSize: wanted,
       shareAcquireMode: RECORD_LIMIT,
       asksDelays: true,
+      isQueue: true,
       topics: [...missing(assigned, subscribed)].map(([topicId, partitionRefs]) => ({
         topicId,
         partitions: partitionRefs.map(({ partition }) => ({ partitionIndex: partition, acknowledgementBatches: [] })),
@@ -223,6 +225,7 @@ export class ShareSession {
     if (address === undefined) throw new QueueError("unreachable", `broker ${this.broker} is not in the cluster`);
     const client = await this.host.brokers.open(address, REQUEST_MS);
     this.#client = client;
+    await ensureQueueDefaults(client, this.context);
     client.connection.onLost = () => {
       if (this.#client !== client || this.#running !== null) return; // An in-flight request reports a better error.
       this.#reset(new QueueError("unreachable", `${addressText(address)} has closed the connection`));

@@ -1,6 +1,6 @@
 /**
  * Warns of jobs skipped in partitions that appear while a loop runs: added ones, and those of a recreated topic. With
- * `latest`, a group starts at the partition's end when it first fetches, as in Kafka.
+ * an explicit `latest`, a group starts at the partition's end when it first fetches, as in Kafka.
  *
  * No API reports that first start offset. Every later start offset and every delivered offset is an upper limit for it.
  */
@@ -23,7 +23,7 @@ interface Change {
   readonly text: string;
   /** The lowest offset seen in each new partition; Infinity before the first. */
   readonly lowest: Map<number, number>;
-  /** The group's `share.auto.offset.reset`, or null if it is unknown. */
+  /** The group's own `share.auto.offset.reset`, or null if it has none or it is unknown. */
   reset: string | null;
 }
 
@@ -72,7 +72,7 @@ export class SkippedJobsWarning {
       this.#counts.set(found.id, found.partitions.length);
       const lowest = new Map(found.partitions.slice(known).map((_, i) => [known + i, Infinity]));
       const text = known === 0 ? "was deleted and created again" : "has new partitions";
-      return [{ topic, topicId: found.id, text, lowest, reset: null }];
+      return [{ topic, topicId: found.id, text, lowest, reset: this.context.settings.from }];
     });
   }
 
@@ -80,8 +80,8 @@ export class SkippedJobsWarning {
     const { clock } = this.context.world;
     const { group } = this.context.settings;
     this.#unreported.add(change);
-    change.reset = await this.brokers.lookUp((client) => startSetting(client, this.context)).catch(() => null);
-    if (change.reset !== null && change.reset !== "latest") this.#unreported.delete(change);
+    change.reset ??= await this.brokers.lookUp((client) => startSetting(client, this.context)).catch(() => null);
+    if (change.reset !== "latest") this.#unreported.delete(change);
     const deadlineMs = clock.nowMs() + COUNT_TIMEOUT_MS;
     while (this.#unreported.has(change) && skippedMax(change) === Infinity && clock.nowMs() < deadlineMs) {
       await clock.sleep(POLL_MS);
@@ -95,11 +95,11 @@ export class SkippedJobsWarning {
   #report(change: Change): void {
     const { settings, warn } = this.context;
     const count = skippedMax(change);
-    if (!this.#unreported.delete(change) || count === 0) return;
+    if (!this.#unreported.delete(change) || count === 0 || change.reset !== "latest") return;
     const counted = `skipped up to ${count} ${count === 1 ? "job" : "jobs"}`;
     const reset = `kontiki groups reset ${quoted(settings.group)} --topic ${quoted(change.topic)} --to earliest`;
     const message =
-      `topic ${change.topic} ${change.text}, and ${change.reset === null ? "if" : "because"} its ${RESET} is latest, ` +
+      `topic ${change.topic} ${change.text}, and because its ${RESET} is latest, ` +
       `group ${settings.group} ${count === Infinity ? "skips any jobs" : counted} that arrived before its first fetch. ` +
       `from: "earliest" prevents this. To deliver all jobs of the topic, including finished ones, stop the workers ` +
       `and run "${reset}"`;

@@ -1,6 +1,6 @@
 /**
  * Before a worker loop joins its group, checks that the cluster supports share groups and that the topics exist, and
- * applies the `from` option.
+ * applies the `from` option. Before it fetches from a broker, ensures that the defaults of a queue apply there.
  */
 import type { BrokerClient } from "../connection/broker-client.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -9,7 +9,7 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from "../../protocol/wire/messages/44-incremental-alter-configs.js";
-import { ShareFetchRequest } from "../../protocol/wire/messages/78-share-fetch.js";
+import { QUEUE_DEFAULTS, ShareFetchRequest } from "../../protocol/wire/messages/78-share-fetch.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { addressText } from "../../platform/world/host-port-format.js";
 import {
@@ -31,6 +31,7 @@ const RENEWS_SINCE = 2;
 export const NEWS_MS = 2_000;
 const POLL_MS = 10;
 const GROUP_RESOURCE = 32;
+const DYNAMIC_GROUP_CONFIG = 8;
 export const RESET = "share.auto.offset.reset";
 
 /** @throws QueueError */
@@ -68,26 +69,20 @@ async function findTopics({ world: { clock }, settings }: Context, brokers: Brok
  * group's first fetch.
  */
 async function setStart(context: Context, brokers: BrokerConnections): Promise<void> {
-  const { world, settings } = context;
-  const { group, from } = settings;
-  if (from === null) return;
-  const resource = { resourceType: GROUP_RESOURCE, resourceName: group };
-  const isSet = async (client: BrokerClient) => (await startSetting(client, context)) === from;
+  const { settings } = context;
+  if (settings.from === null) return;
+  const wanted = new Map([[RESET, settings.from]]);
+  const purpose = { what: `the "from" option cannot set ${RESET}`, otherwise: 'omit "from" and have', wanted };
+  const isSet = async (client: BrokerClient) =>
+    (await ownSettings(client, context, purpose)).get(RESET) === settings.from;
   await brokers.lookUp(async (client) => {
-    if (await isSet(client)) return;
-    const resources = [{ ...resource, configs: [{ name: RESET, configOperation: 0, value: from }] }];
-    const response = await client.request(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
-      resources,
-    });
-    check(response.responses[0], context);
+    if (!(await isSet(client))) await alter(client, context, purpose);
   });
   const waits = [...brokers.metadata.brokers.values()].map(async (address) => {
     let client: BrokerClient | null = null;
     try {
-      client = await brokers.open(address, NEWS_MS);
-      for (const untilMs = world.clock.nowMs() + NEWS_MS; !(await isSet(client)); await world.clock.sleep(POLL_MS))
-        if (world.clock.nowMs() >= untilMs)
-          throw new QueueError("unreachable", `a broker has not applied the new ${RESET} yet`);
+      const opened = (client = await brokers.open(address, NEWS_MS));
+      await untilApplied(context, () => isSet(opened));
     } catch (error) {
       throw connectionError(error, addressText(address), settings);
     } finally {
@@ -97,24 +92,67 @@ async function setStart(context: Context, brokers: BrokerConnections): Promise<v
   await Promise.all(waits);
 }
 
-/** The group's `share.auto.offset.reset`, as this broker knows it. */
-export async function startSetting(client: BrokerClient, context: Context): Promise<string | null> {
-  const resources = [
-    { resourceType: GROUP_RESOURCE, resourceName: context.settings.group, configurationKeys: [RESET] },
-  ];
-  const [result] = (await client.request(DescribeConfigsRequest, DescribeConfigsResponse, { resources })).results;
-  check(result, context);
-  return result?.configs.find(({ name }) => name === RESET)?.value ?? null;
+/** Apache Kafka and Kontiki 0.6.0 ignore `isQueue`, so there the defaults must be stored as the group's settings. */
+export async function ensureQueueDefaults(leader: BrokerClient, context: Context): Promise<void> {
+  if (leader.greeting.state?.hasQueueDefaults === true) return;
+  const what =
+    "this broker would skip old jobs and deliver aborted ones, and the worker cannot check or change the settings";
+  const purpose = { what, otherwise: "grant only describe-configs and have", wanted: QUEUE_DEFAULTS };
+  const missing = async () => {
+    const own = await ownSettings(leader, context, purpose);
+    return new Map([...QUEUE_DEFAULTS].filter(([name]) => !own.has(name)));
+  };
+  const wanted = await missing();
+  if (wanted.size === 0) return;
+  await alter(leader, context, { ...purpose, wanted });
+  await untilApplied(context, async () => (await missing()).size === 0);
 }
 
-function check(rejection: Rejection | undefined, { settings }: Context): void {
+/** The settings to store, and the words for an error. */
+interface Purpose {
+  readonly wanted: ReadonlyMap<string, string>;
+  readonly what: string;
+  readonly otherwise: string;
+}
+
+async function untilApplied({ world: { clock } }: Context, isApplied: () => Promise<boolean>): Promise<void> {
+  for (const untilMs = clock.nowMs() + NEWS_MS; !(await isApplied()); await clock.sleep(POLL_MS))
+    if (clock.nowMs() >= untilMs)
+      throw new QueueError("unreachable", "a broker has not applied the group's new settings yet");
+}
+
+async function alter(client: BrokerClient, context: Context, purpose: Purpose): Promise<void> {
+  const configs = [...purpose.wanted].map(([name, value]) => ({ name, configOperation: 0, value }));
+  const resources = [{ resourceType: GROUP_RESOURCE, resourceName: context.settings.group, configs }];
+  const response = await client.request(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, { resources });
+  check(response.responses[0], context, purpose);
+}
+
+/** The wanted settings for which the group has a value of its own, as this broker knows them. */
+async function ownSettings(client: BrokerClient, context: Context, purpose: Purpose) {
+  const configurationKeys = [...purpose.wanted.keys()];
+  const resources = [{ resourceType: GROUP_RESOURCE, resourceName: context.settings.group, configurationKeys }];
+  const [result] = (await client.request(DescribeConfigsRequest, DescribeConfigsResponse, { resources })).results;
+  check(result, context, purpose);
+  const own = result?.configs.filter(({ configSource }) => configSource === DYNAMIC_GROUP_CONFIG) ?? [];
+  return new Map(own.map(({ name, value }) => [name, value]));
+}
+
+/** The group's own `share.auto.offset.reset`, or null if it has none. */
+export async function startSetting(client: BrokerClient, context: Context): Promise<string | null> {
+  const purpose = { what: `cannot read ${RESET}`, otherwise: "have", wanted: QUEUE_DEFAULTS };
+  return (await ownSettings(client, context, purpose)).get(RESET) ?? null;
+}
+
+function check(rejection: Rejection | undefined, { settings }: Context, purpose: Purpose): void {
   if (rejection === undefined || rejection.errorCode === 0) return;
   const error = errorName(rejection.errorCode);
-  const what = `the "from" option cannot set ${RESET} of group ${settings.group}`;
+  const what = `${purpose.what} of group ${settings.group}`;
+  const options = [...purpose.wanted].map(([name, value]) => `--config ${name}=${value}`).join(" ");
   if (error === "GROUP_AUTHORIZATION_FAILED")
     throw new QueueError(
       "not-authorized",
-      `${what}: this requires the describe-configs and alter-configs permissions on the group. Alternatively, omit "from" and have an administrator run ${commandText("groups alter", settings.group, `--config ${RESET}=${settings.from}`)}`,
+      `${what}: this requires the describe-configs and alter-configs permissions on the group. Alternatively, ${purpose.otherwise} an administrator run ${commandText("groups alter", settings.group, options)}`,
     );
   if (error === "INVALID_CONFIG") throw new QueueError("refused", `${what}: ${rejectionText(rejection)}`);
   throw brokerError(rejection, settings, settings.topics);

@@ -13,7 +13,7 @@ export interface QueueOptions {
   readonly group?: string;
   /**
    * Sets the group's `share.auto.offset.reset`, which applies to partitions that the group has never consumed. If you
-   * omit this option, the setting is unchanged. The setting defaults to `latest`, which skips existing records.
+   * omit this option, the group's own setting applies. Without one, the queue starts at the earliest record.
    */
   readonly from?: "earliest" | "latest" | undefined;
   /** The `client.id`, which `kontiki groups describe` shows. Default: `kontiki-queue`. */

@@ -3,6 +3,7 @@
  * else the broker's values. They are cheap enough to compute for each request.
  */
 import { assert } from "../../platform/base/assert.js";
+import { QUEUE_DEFAULTS } from "../../protocol/wire/messages/78-share-fetch.js";
 import {
   groupNumber,
   groupSetting,
@@ -47,8 +48,15 @@ export interface StreamsGroupSettings {
 
 type Configs = Pick<MetadataImage, "config">;
 
-export function shareGroupSettings(image: Configs, groupId: string, broker: BrokerNumbers): ShareGroupSettings {
-  const { number, text } = reader(image.config("group", groupId), broker);
+/** @param isQueue whether the defaults of a queue replace Kafka's */
+export function shareGroupSettings(
+  image: Configs,
+  groupId: string,
+  broker: BrokerNumbers,
+  isQueue = false,
+): ShareGroupSettings {
+  const own = image.config("group", groupId);
+  const { number, text } = reader(isQueue ? new Map([...QUEUE_DEFAULTS, ...own]) : own, broker);
   return {
     sessionTimeoutMs: number("share.session.timeout.ms"),
     heartbeatIntervalMs: number("share.heartbeat.interval.ms"),

@@ -151,10 +151,10 @@ test("a job that hangs is released after its timeout", async () => {
   expect([await job.done(), (await next()).deliveryCount]).toEqual([false, 2]);
 });
 
-test("without the from option, a new group skips existing records", async () => {
+test("from: latest skips existing records", async () => {
   const { topic, worker } = await jobs(cluster, ["old"]);
   let first: string | null = null;
-  void worker({ from: undefined }).work(topic, (job) => (first ??= job.text()));
+  void worker({ from: "latest" }).work(topic, (job) => (first ??= job.text()));
   await expect.poll(() => put(cluster, topic, ["new"]).then(() => first), { timeout: 30_000 }).not.toBeNull();
   expect(first).toBe("new");
 });

@@ -65,7 +65,7 @@ test("an error after the append duplicates no job, and lost producer state leads
   expect(queue.warnings.map(({ code }) => code)).toEqual(["unconfirmed", "unconfirmed"]);
 });
 
-test("a sender follows a recreated topic, and a worker without the from option warns of skipped jobs", async () => {
+test("a sender follows a recreated topic, and a worker with from: latest warns of skipped jobs", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { topic, take, worker } = await jobs(kafka, ["old"]);
   const early = take();

@@ -58,7 +58,7 @@ export function put(
 export function queueOf(cluster: Cluster, group: string, options: Partial<QueueOptions> = {}) {
   const warnings: QueueError[] = [];
   const onWarning = (warning: QueueError) => void warnings.push(warning);
-  const queue = openQueue({ brokers: cluster.bootstrap, group, from: "earliest", onWarning, ...options });
+  const queue = openQueue({ brokers: cluster.bootstrap, group, onWarning, ...options });
   onTestFinished(() => queue.close());
   return Object.assign(queue, { warnings });
 }

@@ -33,6 +33,7 @@ export async function fetchSession(
     maxRecords: request.maxRecords,
     batchSize: request.batchSize,
     isStrict: request.shareAcquireMode === RECORD_LIMIT,
+    isQueue: request.isQueue,
     maxWaitMs: request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),
     maxBytes,

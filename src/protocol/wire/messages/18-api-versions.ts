@@ -68,6 +68,7 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 5], flexibl
     hasTierReport: tagged(6, bool()), // the cluster uses tiered storage, and DescribeTier is supported
     tierReportVersion: tagged(7, int16()), // the highest version of DescribeTier
     confirmation: tagged(8, string()), // by the controller: "confirmed", "unconfirmed", or empty if the broker cannot tell
+    hasQueueDefaults: tagged(9, bool()), // ShareFetch supports `isQueue`
   }))))),
 });
 export type ApiVersionsResponse = Infer<typeof ApiVersionsResponse>;

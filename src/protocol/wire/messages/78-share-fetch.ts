@@ -4,12 +4,19 @@
  *   v1  the first stable version
  *   v2  a strict limit of records (KIP-1206); renewed locks (KIP-1222)
  *
- * Kontiki adds tagged fields, which other brokers skip: a rejection reason, and a redelivery delay for releases.
+ * Kontiki adds tagged fields, which other brokers skip: a rejection reason, a redelivery delay for releases, and the
+ * defaults of a queue.
  */
 import { array, bool, defaults, ignorable, int16, int32, int64, int8, nullable, OWN_TAGS, records, request, response, since, string, struct, tagged, uuid, type Infer } from "../message.js";
 
 /** The maximum redelivery delay of a release. Longer delays are clamped. */
 export const DELAY_MAX_MS = 3_600_000;
+
+/** The group settings that `isQueue` selects where the group has no value of its own. */
+export const QUEUE_DEFAULTS: ReadonlyMap<string, string> = new Map([
+  ["share.auto.offset.reset", "earliest"],
+  ["share.isolation.level", "read_committed"],
+]);
 
 export const acknowledgementBatch = struct({
   firstOffset: int64(),
@@ -56,6 +63,8 @@ export const ShareFetchRequest = request({ key: 78, versions: [1, 2], flexibleSi
     partitions: array(int32()),
   })),
   asksDelays: tagged(OWN_TAGS, bool()), // Kontiki extension: requests `hasDelays` in the response
+  // Kontiki extension: unless the group has its own settings, it starts at the earliest record and reads committed ones.
+  isQueue: tagged(OWN_TAGS + 1, bool()),
 });
 export type ShareFetchRequest = Infer<typeof ShareFetchRequest>;
 
