@@ -63,7 +63,7 @@ export const WISHES = [
   ["controller.replicas=4", /1, 3, 5, 7/],
   ["controller.combined=false", /broker\.replicas/],
   ["stop.waitSeconds=100", /set at least 130/],
-  ["listeners.external.enabled=true", /b\{id\}\.kafka\.example\.com/],
+  ["listeners.external.enabled=true,service.loadBalancerSourceRanges={10.0.0.0/8}", /b\{id\}\.kafka\.example\.com/],
   ["listeners.internal.port=9093", /9093 is reserved for the controllers/],
   ["tls.nodes=only", /tls\.existingSecret: specify a Secret/],
   ["listeners.internal.protocol=SSL", /tls\.existingSecret: specify a Secret/],

@@ -24,7 +24,7 @@ const EXTRAS = {
   networkPolicy: { meshPort: 4143 },
   service: {
     type: "LoadBalancer",
-    loadBalancerSourceRanges: ["10.0.0.0/8"],
+    loadBalancerSourceRanges: ["172.16.1.128/25"],
     annotations: { "example.com/internal": "true" },
   },
   listeners: { external: { enabled: true, hostTemplate: "b{id}.kafka.example.com" } },

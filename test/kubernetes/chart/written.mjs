@@ -57,7 +57,7 @@ image: {pullSecrets: ["1"]}
 global: {imagePullSecrets: [2]}
 controller: {storage: {className: "1e3"}, resources: {limits: {memory: 268435456}}}
 scheduling: {priorityClassName: "1"}
-service: {loadBalancerSourceRanges: [10.0.0.0/8]}
+service: {loadBalancerSourceRanges: [172.16.1.128/25]}
 listeners: {external: {enabled: true, hostTemplate: "b{id}.example.com", portTemplate: 9094, annotationsTemplate: {port: "900{id}"}}}
 `;
 
