@@ -114,7 +114,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   // The definition file that `kontiki apply` reads.
   "tools/cluster-file": [...PLAIN, HOST, SECURITY, "client/cluster", ...REGISTRY_CLIENT, "controller/metadata", "node"],
   // Reads Kafka's files and writes a node's files while both are stopped. Only commands import it.
-  "tools/takeover": [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...COORDINATORS, ...BROKER, "node", "tools"],
+  "tools/takeover": [...WIRE, HOST, RECORDS, SECURITY, SCHEMAS, REPORTS, ...COORDINATORS, ...BROKER, "node", "tools"],
   tools: [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...CLIENT, ...REGISTRY_CLIENT, "node", "tools/cluster-file"],
 
   "console/drawings": [...PLAIN, REPORTS],

@@ -1,4 +1,4 @@
-/** Reads all batches before Kafka's files are deleted. A takeover by a version before 0.7.0 has skipped most of them. */
+/** Reads all batches before Kafka's files are deleted. A takeover before 0.7.0 has skipped most of them. */
 import type { World } from "../../../platform/world/world.js";
 import type { OnProgress } from "../types.js";
 import { scanDirectory } from "./scan-directory.js";
