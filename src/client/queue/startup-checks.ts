@@ -9,7 +9,8 @@ import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from "../../protocol/wire/messages/44-incremental-alter-configs.js";
-import { QUEUE_DEFAULTS, ShareFetchRequest } from "../../protocol/wire/messages/78-share-fetch.js";
+import { QUEUE_DEFAULTS } from "../../protocol/wire/queue-defaults.js";
+import { ShareFetchRequest } from "../../protocol/wire/messages/78-share-fetch.js";
 import { initCodecs } from "../../protocol/records/compression-codecs.js";
 import { addressText } from "../../platform/world/host-port-format.js";
 import {

@@ -3,7 +3,7 @@
  * else the broker's values. They are cheap enough to compute for each request.
  */
 import { assert } from "../../platform/base/assert.js";
-import { QUEUE_DEFAULTS } from "../../protocol/wire/messages/78-share-fetch.js";
+import { QUEUE_DEFAULTS } from "../../protocol/wire/queue-defaults.js";
 import {
   groupNumber,
   groupSetting,

@@ -120,7 +120,7 @@ async function produce(run, leader) {
 async function round(role, name, withController) {
   const { group, ids } = await cast(name, role, withController);
   const run = { group, isOver: false, due: new Map(), stored: new Map(), delivered: new Map() };
-  const queue = openQueue({ brokers: nodes.brokers, group, clientId: "bench" });
+  const queue = openQueue({ brokers: nodes.brokers, group, from: "latest", clientId: "bench" });
   const working = (async () => {
     for await (const job of queue.take(TOPIC)) {
       if (!run.delivered.has(job.text())) run.delivered.set(job.text(), now());

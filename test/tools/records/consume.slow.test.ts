@@ -241,9 +241,10 @@ test("records that read_committed would hide are marked as aborted or pending", 
   const marks = async (options = {}) => (await read("marks", options)).map((one) => one.transaction ?? "-").join(" ");
   expect(await marks()).toBe("aborted - aborted - pending -");
   expect(await marks({ last: 4 })).toBe("aborted - pending -");
-  expect(await marks({ committed: true })).toBe("- -");
+  await expect(marks({ committed: true })).rejects.toThrow("an open transaction hides the last records");
   await end(true);
   await stage.settle();
+  expect(await marks({ committed: true })).toBe("- - - -");
   expect(await marks()).toBe("aborted - aborted - - -");
 });
 

@@ -67,7 +67,7 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 5], flexibl
     hasBucket: tagged(5, bool()), // remote.log.storage.url is set, and CheckBucket is supported
     hasTierReport: tagged(6, bool()), // the cluster uses tiered storage, and DescribeTier is supported
     tierReportVersion: tagged(7, int16()), // the highest version of DescribeTier
-    confirmation: tagged(8, string()), // by the controller: "confirmed", "unconfirmed", or empty if the broker cannot tell
+    confirmation: tagged(8, string()), // "confirmed" or "unconfirmed" by the controller, or empty if unknown
     hasQueueDefaults: tagged(9, bool()), // ShareFetch supports `isQueue`
   }))))),
 });

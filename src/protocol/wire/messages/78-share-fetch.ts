@@ -12,12 +12,6 @@ import { array, bool, defaults, ignorable, int16, int32, int64, int8, nullable, 
 /** The maximum redelivery delay of a release. Longer delays are clamped. */
 export const DELAY_MAX_MS = 3_600_000;
 
-/** The group settings that `isQueue` selects where the group has no value of its own. */
-export const QUEUE_DEFAULTS: ReadonlyMap<string, string> = new Map([
-  ["share.auto.offset.reset", "earliest"],
-  ["share.isolation.level", "read_committed"],
-]);
-
 export const acknowledgementBatch = struct({
   firstOffset: int64(),
   lastOffset: int64(), // inclusive
@@ -63,7 +57,7 @@ export const ShareFetchRequest = request({ key: 78, versions: [1, 2], flexibleSi
     partitions: array(int32()),
   })),
   asksDelays: tagged(OWN_TAGS, bool()), // Kontiki extension: requests `hasDelays` in the response
-  // Kontiki extension: unless the group has its own settings, it starts at the earliest record and reads committed ones.
+  // Kontiki extension: selects the defaults in queue-defaults.ts
   isQueue: tagged(OWN_TAGS + 1, bool()),
 });
 export type ShareFetchRequest = Infer<typeof ShareFetchRequest>;
