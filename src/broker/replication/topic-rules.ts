@@ -1,5 +1,5 @@
 /** Derives the rules of a topic's replicas from its settings. */
-import { FIRST_PRODUCED_OFFSET } from "../../controller/metadata/offset-after-data-loss.js";
+import { FIRST_PRODUCED_OFFSET } from "../../protocol/wire/internal/force-partition-recovery-api.js";
 import { demandsSchema, type EffectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { LogSettings } from "../log/partition-log.js";

@@ -18,7 +18,10 @@ import type { KafkaClient } from "../cluster/kafka-client.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic, type ChangeOptions, indexBy, type PerItem, perItem, type Result, resultOf } from "./results.js";
 
-export { FIRST_NEW_OFFSET_MAX } from "../../protocol/wire/internal/force-partition-recovery-api.js";
+export {
+  FIRST_NEW_OFFSET_MAX,
+  FIRST_PRODUCED_OFFSET,
+} from "../../protocol/wire/internal/force-partition-recovery-api.js";
 
 /** The broker-side timeout. It is below the client's request timeout, so that the response arrives in time. */
 const TIMEOUT_MS = 25_000;

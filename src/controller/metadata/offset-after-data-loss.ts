@@ -4,9 +4,6 @@
  */
 import type { MetadataImage } from "./image-interfaces.js";
 
-/** The hidden topic setting with which `kontiki restore` does the same. It applies once a client produces a record. */
-export const FIRST_PRODUCED_OFFSET = "kontiki.first.produced.offset";
-
 export const firstNewOffsetName = (partition: number): string => `kontiki.first.new.offset.${partition}`;
 
 /** Returns 0 if data loss was never accepted for the partition. */

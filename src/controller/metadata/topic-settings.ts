@@ -10,8 +10,10 @@ import {
   type Synonym,
 } from "./setting-layers.js";
 import { listOf, normalised } from "./parse-setting-value.js";
-import { FIRST_NEW_OFFSET_MAX } from "../../protocol/wire/internal/force-partition-recovery-api.js";
-import { FIRST_PRODUCED_OFFSET } from "./offset-after-data-loss.js";
+import {
+  FIRST_NEW_OFFSET_MAX,
+  FIRST_PRODUCED_OFFSET,
+} from "../../protocol/wire/internal/force-partition-recovery-api.js";
 import { internalTopicSettings } from "./topic-name.js";
 import type { FlagName, ListName, NumberName } from "./setting-types.js";
 import { inheritedDefault, type BrokerSettingName } from "./broker-settings.js";

@@ -23,7 +23,7 @@ import {
 } from "../../metadata/group-settings.js";
 import type { ConfigType } from "../../metadata/image-interfaces.js";
 import { SCHEMA_VALIDATION_LEVEL, type MetadataRecord } from "../../metadata/records.js";
-import { FIRST_PRODUCED_OFFSET } from "../../metadata/offset-after-data-loss.js";
+import { FIRST_PRODUCED_OFFSET } from "../../../protocol/wire/internal/force-partition-recovery-api.js";
 import { replay } from "../../metadata/replay.js";
 import { invalidReason, listOf, normalised, readValue, type ValueRule } from "../../metadata/parse-setting-value.js";
 import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";

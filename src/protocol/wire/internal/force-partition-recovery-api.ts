@@ -8,6 +8,8 @@ const GIVE_UP_PARTITION = { key: 31_005, versions: [0, 0], flexibleSince: null }
 
 /** Limited because the leader fills the offset gap with one batch per 2^31 offsets. */
 export const FIRST_NEW_OFFSET_MAX = 4_000_000_000_000;
+/** The hidden topic setting with which `kontiki restore` skips lost offsets, once a client produces a record. */
+export const FIRST_PRODUCED_OFFSET = "kontiki.first.produced.offset";
 
 export const GiveUpPartitionRequest = request(GIVE_UP_PARTITION, {
   topic: string(),
