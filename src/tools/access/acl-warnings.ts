@@ -20,16 +20,21 @@ export interface AclChange {
   readonly added: readonly Acl[];
   readonly removed: readonly Acl[];
   /** Null if this user may not describe broker configs. */
-  readonly settings: { readonly superUsers: ReadonlySet<string>; readonly allowsUnruled: boolean } | null;
+  readonly settings: {
+    readonly superUsers: ReadonlySet<string>;
+    /** Apache Kafka does not return the values of its authorizer's settings. */
+    readonly hidesSuperUsers?: boolean;
+    readonly allowsUnruled: boolean;
+  } | null;
 }
 
 export interface AclWarnings {
   readonly notes: readonly string[];
-  /** The notes about resources that lose their last ACL, and thereby become accessible to all users. */
-  readonly opened: readonly string[];
   /** The user may not be able to undo the change. */
   readonly locksOut: boolean;
 }
+
+export const ALLOW_EVERYONE = "allow.everyone.if.no.acl.found";
 
 const CLUSTER_RIGHTS = [
   ["alter", "change users and ACLs"],
@@ -43,9 +48,8 @@ export function aclWarnings(change: AclChange): AclWarnings {
   const { user, added, removed, settings } = change;
   const principal = `User:${user ?? "ANONYMOUS"}`;
   const [was, is] = indexesOf(change);
-  const evaluate = (index: AclIndex, operation: Operation, type: ResourceType = "cluster", name = CLUSTER) =>
-    index.evaluate({ principals: [principal], host: ANY }, operation, type, name);
-  const isSuper = settings?.superUsers.has(principal) ?? evaluate(was, "alter") === "denied";
+  const isDenied = was.evaluate({ principals: [principal], host: ANY }, "alter", "cluster", CLUSTER) === "denied";
+  const isSuper = settings?.superUsers.has(principal) ?? isDenied;
   // Host-specific ACLs are ignored, because the console rejects users to whom they apply.
   const operations = lostClusterRights(change, principal, ANY);
   const lost = CLUSTER_RIGHTS.filter(([operation]) => operations.includes(operation));
@@ -55,14 +59,8 @@ export function aclWarnings(change: AclChange): AclWarnings {
   const isRejected = !isSuper && rejected.some((one) => one === principal || one === ANY_USER);
   const locksOut = isRejected || lost.some(([operation]) => operation === "alter");
   const unless = settings === null ? ", unless you are a super user" : "";
-  const unruled = (index: AclIndex, rules: readonly Acl[]) => {
-    // The cast is safe, because the index accepts any resource type.
-    const open = rules.filter(
-      ({ type, name }) => evaluate(index, "describe", type as ResourceType, name) === "unruled",
-    );
-    return settings?.allowsUnruled === true ? [...new Set(open.map(resourceWords))] : [];
-  };
-  const opened = unruled(is, removed).map((what) => `Without an ACL for ${what}, all users have access.`);
+  const unruled = (index: AclIndex, rules: readonly Acl[]) =>
+    settings?.allowsUnruled === true ? withoutAcls(index, rules) : [];
   const notes = [
     ...(locksOut ? [`This locks you out${unless}: only another administrator can undo it.`] : []),
     ...(lost.length === 0 ? [] : [`You lose the permission to ${lost.map(([, what]) => what).join(", and to ")}.`]),
@@ -73,9 +71,9 @@ export function aclWarnings(change: AclChange): AclWarnings {
     ...unruled(was, added).map(
       (what) => `Adding the first ACL for ${what} revokes the default access that all users have now.`,
     ),
-    ...opened,
+    ...unruled(is, removed).map((what) => `Without an ACL for ${what}, all users have access.`),
   ];
-  return { notes, opened, locksOut };
+  return { notes, locksOut };
 }
 
 /** The operations on the cluster that a principal loses, assuming that it has Alter now. */
@@ -92,6 +90,17 @@ export function lostClusterRights(change: AclChange, principal: string, host: st
     return decision === "unruled" ? allowsUnruled : decision === "allowed";
   };
   return CLUSTER_RIGHTS.map(([operation]) => operation).filter((one) => allows(was, one) && !allows(is, one));
+}
+
+/** The resources that lose their last ACL. */
+export const leftWithoutAcls = (change: AclChange): readonly string[] =>
+  withoutAcls(indexesOf(change)[1], change.removed);
+
+function withoutAcls(index: AclIndex, rules: readonly Acl[]): readonly string[] {
+  // The cast is safe, because the index accepts any resource type.
+  const isUnruled = ({ type, name }: Acl) =>
+    index.evaluate({ principals: [], host: ANY }, "describe", type as ResourceType, name) === "unruled";
+  return [...new Set(rules.filter(isUnruled).map(resourceWords))];
 }
 
 function indexesOf({ before, added, removed }: AclChange): readonly [was: AclIndex, is: AclIndex] {
@@ -113,8 +122,11 @@ export async function accessSettings(client: KafkaClient): Promise<AclChange["se
   const valueOf = (name: string) => settings.find((one) => one.name === name)?.value ?? "";
   const [listed, administrator] = [readSuperUsers(valueOf("super.users")), valueOf("kontiki.admin.user")];
   if ("wrong" in listed) return null;
+  const isHidden = (name: string) =>
+    settings.some((one) => one.name === name && one.isSecret && one.source !== "default");
   return {
+    hidesSuperUsers: isHidden("super.users"),
     superUsers: new Set(administrator === "" ? listed : [...listed, `User:${administrator}`]),
-    allowsUnruled: valueOf("allow.everyone.if.no.acl.found").toLowerCase() === "true",
+    allowsUnruled: isHidden(ALLOW_EVERYONE) || valueOf(ALLOW_EVERYONE).toLowerCase() === "true",
   };
 }

@@ -191,7 +191,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const problems: readonly Problem[] = [
     ...unreadProblems(loaded, options),
     ...plan.rejections,
-    ...lockout.problems,
+    ...lockout,
     ...(takesHashes(cluster.first) ? [] : hashProblems(file, changes)),
     ...(deleteRecords ? [] : losses).map(({ line, message }) => ({
       line,
@@ -216,7 +216,6 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const notes = [
     ...loaded.notes,
     ...undeclaredSettingsNotes(file, state),
-    ...lockout.notes,
     ...(await misspellings(cluster, file, deleted)),
     ...(deleteRecords ? losses.map(({ message }) => message) : []),
     ...(schemaLoss !== null && options.deleteSchemas === true ? [schemaLoss.message] : []),

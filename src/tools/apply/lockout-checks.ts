@@ -1,29 +1,54 @@
-/** Rejects a plan after which the user who applies it could no longer change ACLs, and so could not undo it. */
+/** Rejects a plan that could lock out the user who applies it or the nodes, or open a resource to everyone. */
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { someNames } from "../../platform/format/lists.js";
 import { type Acl, ANY } from "../../protocol/security/acl/acl.js";
-import { accessSettings, aclWarnings, type AclChange, lostClusterRights } from "../access/acl-warnings.js";
+import {
+  accessSettings,
+  type AclChange,
+  ALLOW_EVERYONE,
+  leftWithoutAcls,
+  lostClusterRights,
+} from "../access/acl-warnings.js";
 import type { Problem } from "../cluster-file/cluster-file.js";
 import type { Change } from "../cluster-file/plan-cluster-changes.js";
+
+const NEEDS_SETTINGS = "allow this user DescribeConfigs on the cluster";
 
 /** @param before the cluster's ACLs, of which the plan's removed ones are elements */
 export async function checkLockout(
   client: KafkaClient,
   changes: readonly Change[],
   before: readonly Acl[],
-): Promise<{ readonly problems: readonly Problem[]; readonly notes: readonly string[] }> {
+): Promise<readonly Problem[]> {
   const added = changes.flatMap((one) => (one.kind === "add-acl" ? one.acl : []));
   const removed = changes.flatMap((one) => (one.kind === "remove-acl" ? one.acl : []));
   const deleted = changes.filter(({ kind }) => kind === "delete-user").map(({ name }) => name);
-  if (removed.length + deleted.length === 0 && !added.some(({ type }) => type === "cluster"))
-    return { problems: [], notes: [] };
+  if (removed.length + deleted.length === 0 && !added.some(({ type }) => type === "cluster")) return [];
   const change = { user: ownName(client), before, added, removed, settings: await accessSettings(client) };
-  const messages = [...deleted.flatMap((name) => deletionProblem(name, change)), ...aclProblems(change)];
-  return { problems: messages.map((message) => ({ line: null, message })), notes: aclWarnings(change).opened };
+  const messages = [...deletionProblems(deleted, change), ...aclProblems(change), ...openingProblems(change)];
+  return messages.map((message) => ({ line: null, message }));
 }
 
 /** Null for a certificate or a token, which the brokers map to a principal by their own rules. */
 function ownName({ user, connectOptions: { security } }: KafkaClient): string | null {
   return user ?? ((security?.sasl ?? security?.tls?.current().own ?? null) === null ? "ANONYMOUS" : null);
+}
+
+export function openingProblems(change: AclChange): readonly string[] {
+  const { settings } = change;
+  const opened = settings?.allowsUnruled === false ? [] : leftWithoutAcls(change);
+  if (opened.length === 0) return [];
+  const about = `no ACL would remain for ${someNames(opened)}, which ${ALLOW_EVERYONE}=true opens to all users`;
+  return [`${about}: ${settings === null ? `${NEEDS_SETTINGS}, or ` : ""}declare an ACL, or use "kontiki acls delete"`];
+}
+
+export function deletionProblems(names: readonly string[], change: AclChange): readonly string[] {
+  const { settings } = change;
+  const problems = names.flatMap((name) => deletionProblem(name, change));
+  if (names.length === 0 || problems.length > 0 || (settings !== null && settings.hidesSuperUsers !== true))
+    return problems;
+  const about = `cannot check whether ${someNames(names)} is a super user, as which nodes may authenticate`;
+  return [`${about}: ${settings === null ? `${NEEDS_SETTINGS}, or ` : ""}use "kontiki users delete"`];
 }
 
 function deletionProblem(name: string, { user, settings }: AclChange): readonly string[] {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Acl } from "../../../src/protocol/security/acl/acl.js";
 import { CLUSTER } from "../../../src/protocol/security/acl/operation-and-resource-codes.js";
-import { aclProblems } from "../../../src/tools/apply/lockout-checks.js";
+import { aclProblems, deletionProblems, openingProblems } from "../../../src/tools/apply/lockout-checks.js";
 
 const alter = (user: string, host = "*"): Acl => ({
   ...{ type: "cluster", pattern: "literal", name: CLUSTER },
@@ -25,4 +25,26 @@ test("with an unknown principal, every administrator but a super user may be the
 test("the first ACL on the cluster locks out a user who relies on allow.everyone.if.no.acl.found", () => {
   const open = { ...settings, allowsUnruled: true };
   expect(aclProblems({ user: "ci", before: [], added: [alter("ops")], removed: [], settings: open })).toHaveLength(1);
+});
+
+test("no user is deleted unless the super users are known", () => {
+  const change = { user: "ci", before: [], added: [], removed: [] };
+  expect(deletionProblems(["intern"], { ...change, settings })).toEqual([]);
+  for (const unknown of [null, { ...settings, hidesSuperUsers: true }])
+    expect(deletionProblems(["intern"], { ...change, settings: unknown })).toEqual([
+      expect.stringMatching(/^cannot check/),
+    ]);
+});
+
+test("a resource's last ACL is removed only if that is known not to open it", () => {
+  const [last, wildcard] = ["orders", "*"].map((name): Acl => ({ ...alter("intern"), type: "topic", name })) as [
+    Acl,
+    Acl,
+  ];
+  const change = { user: "ci", before: [last], added: [], removed: [last] };
+  expect(openingProblems({ ...change, settings })).toEqual([]);
+  for (const open of [null, { ...settings, allowsUnruled: true }]) {
+    expect(openingProblems({ ...change, settings: open })).toEqual([expect.stringContaining("topic orders")]);
+    expect(openingProblems({ ...change, added: [wildcard], settings: open })).toEqual([]);
+  }
 });
