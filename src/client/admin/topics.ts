@@ -21,6 +21,7 @@ import { byTopic, type ChangeOptions, indexBy, type PerItem, perItem, type Resul
 export {
   FIRST_NEW_OFFSET_MAX,
   FIRST_PRODUCED_OFFSET,
+  offsetAfterLoss,
 } from "../../protocol/wire/internal/force-partition-recovery-api.js";
 
 /** The broker-side timeout. It is below the client's request timeout, so that the response arrives in time. */

@@ -1,17 +1,14 @@
 /**
  * Computes which records `kontiki topics give-up` keeps and loses, from the state that brokers and coordinators report.
  */
-import { FIRST_NEW_OFFSET_MAX, type LostPartition, type ReplicaCopy } from "../../client/admin/topics.js";
+import {
+  FIRST_NEW_OFFSET_MAX,
+  type LostPartition,
+  offsetAfterLoss,
+  type ReplicaCopy,
+} from "../../client/admin/topics.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-
-/**
- * The end offset of a lost log is unknown, because consumers may have read past their committed offsets. New offsets
- * therefore start at least this far above every known offset, at a recognizable round number.
- */
-const MARGIN = 1_000_000_000;
-
-export const offsetAfterLoss = (known: number): number => (Math.ceil(known / MARGIN) + 1) * MARGIN;
 
 export interface Facts extends TopicPartition {
   readonly isInternal: boolean;
@@ -92,7 +89,7 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
   if (isInternal && firstOffset === null) return { ...plan, ...loss };
   const committed = (groups ?? [])
     .map((group) => group.committed)
-    .filter((at) => at + 2 * MARGIN <= FIRST_NEW_OFFSET_MAX);
+    .filter((at) => offsetAfterLoss(at) <= FIRST_NEW_OFFSET_MAX);
   const known = Math.max(state.firstNewOffset, ...survivors.map(endOf), ...committed);
   if (firstOffset !== null && firstOffset < known)
     throw giveUpError(`offsets below ${known} were in use: --first-offset must be at least ${known}`);

@@ -46,9 +46,9 @@ test("a trial restore can write, expire and delete a topic without changing the 
   expect(stage.image.featureLevel).toBe(8);
   await uploaded(stage, 9);
   await stage.restart();
-  expect(await stage.read()).toEqual(range(0, 17));
+  expect(await stage.read()).toEqual([...range(0, 9), ...range(2e9 + 1, 2e9 + 9)]); // a value is the previous log end
   expect((await restore(stage)).text).toContain("t: nothing to restore");
-  await stage.deleteRecords(12);
+  await stage.deleteRecords(2e9 + 4);
   await stage.until("its own expired segment is deleted", () => stage.keys(".log").length === 3);
   await deleteTopic(stage);
   await stage.until("its own objects are deleted", () => stage.keys().every((key) => key.startsWith(prefix)));
@@ -206,8 +206,8 @@ test("a restored topic can be restored again without ambiguity once it owns its 
   await claim(stage);
   await stage.sim.sleep(3 * DELAY_MS);
   await stage.restart();
-  expect(await stage.read()).toEqual(range(0, 21));
-  await stage.deleteRecords(16);
+  expect(await stage.read()).toEqual([...range(0, 9), ...range(2e9 + 1, 2e9 + 9), ...range(4e9 + 1, 4e9 + 5)]);
+  await stage.deleteRecords(2e9 + 8);
   await stage.until("both sources are empty", () => stage.keys().every((key) => key.startsWith(prefixOf(stage))));
 });
 

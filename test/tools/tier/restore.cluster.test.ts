@@ -44,7 +44,7 @@ test("a new cluster rebuilds a topic, whatever its retention and the ids of its 
   expect(await site.run("tier restore")).toContain("nothing to restore");
   await eventually(() => site.run("tier claim", 1)).toContain("add --yes");
   await site.run("tier claim --yes");
-  await eventually(() => sites.ends()).toEqual([14]);
+  await eventually(() => sites.ends()).toEqual([2e9 + 8]); // the lost offsets are skipped
   expect(await site.read()).toEqual(["a0", "a1", "partial", ...names("b", 9)]);
 });
 

@@ -2,6 +2,11 @@
 import { epoch, NO_UUID, type Uuid } from "../../../platform/base/branded-id-types.js";
 import { named } from "../../../platform/format/lists.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
+import {
+  FIRST_NEW_OFFSET_MAX,
+  FIRST_PRODUCED_OFFSET,
+  offsetAfterLoss,
+} from "../../../protocol/wire/internal/force-partition-recovery-api.js";
 import type { ClusterImage } from "../../metadata/image-implementation.js";
 import { INHERITED_OBJECTS_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import { skipFirstSchemaIds } from "../../metadata/schema-id-reuse-prevention.js";
@@ -56,7 +61,16 @@ export function decideRestoreTopic(
   const sources = { prefixes: [...new Set(rows.flatMap(inheritedPrefixes))], isClaimed: false };
   const obstacle = obstacleToInheriting(image, [prefix, ...sources.prefixes], context);
   if (obstacle !== null) return rejected("POLICY_VIOLATION", obstacle);
-  const configs = [...topic.configs, { name: "remote.storage.enable", value: "true" }];
+  // The records that were never uploaded had offsets too, which applications may have stored.
+  const firstNew = Math.min(
+    offsetAfterLoss(rows.reduce((max, { end }) => Math.max(max, end), 0)),
+    FIRST_NEW_OFFSET_MAX,
+  );
+  const configs = [
+    ...topic.configs.filter(({ name }) => name !== FIRST_PRODUCED_OFFSET),
+    { name: "remote.storage.enable", value: "true" },
+    { name: FIRST_PRODUCED_OFFSET, value: String(firstNew) },
+  ];
   const topics = [{ ...topic, configs, partitions: rows.length, assignments: [] }];
   const made = decideCreateTopics(image, { kind: "create-topics", topics, validateOnly }, context);
   if (made.records.length === 0) return made;

@@ -45,3 +45,11 @@ export const GiveUpPartitionResponse = response(GIVE_UP_PARTITION, {
   })),
 });
 export type GiveUpPartitionResponse = Infer<typeof GiveUpPartitionResponse>;
+
+/**
+ * The end offset of a lost log is unknown, because consumers may have read past their committed offsets. New offsets
+ * therefore start at least this far above every known offset, at a recognizable round number.
+ */
+const MARGIN = 1_000_000_000;
+
+export const offsetAfterLoss = (known: number): number => (Math.ceil(known / MARGIN) + 1) * MARGIN;

@@ -5,12 +5,11 @@
  * The restore only stores the first new offset, and the leader skips to it before the first produced record. Until
  * then, the log ends where the backup does, so a newer backup can still be restored on top.
  */
-import { FIRST_NEW_OFFSET_MAX, FIRST_PRODUCED_OFFSET } from "../../../client/admin/topics.js";
+import { FIRST_NEW_OFFSET_MAX, FIRST_PRODUCED_OFFSET, offsetAfterLoss } from "../../../client/admin/topics.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { isRejectedWith } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/schemas-topic-name.js";
-import { offsetAfterLoss } from "../../give-up/compute-lost-records.js";
 import { forEachConcurrently } from "../throttle.js";
 import { configure } from "./topic-admin-requests.js";
 import type { TopicPlan } from "./types.js";
