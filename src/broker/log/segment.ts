@@ -47,7 +47,7 @@ export class Segment {
   /** The transaction index may lack markers of records that were missing (repair/replay-repaired.ts). */
   lacksAborted = false;
   #sinceEntry = 0;
-  /** Largest timestamp of the first batch: `segment.ms` counts from it. */
+  /** Largest timestamp of the first batch that has one, unlike a batch that fills a gap. `segment.ms` counts from it. */
   firstTimestampMs = -1;
   #max: TimeEntry | null = null;
   #maxKnown: boolean;
@@ -130,7 +130,7 @@ export class Segment {
    */
   accept(header: BatchHeader, indexIntervalBytes: number): void {
     assert(!this.sealed, "only the active segment takes batches");
-    if (this.bytes === 0) this.firstTimestampMs = header.maxTimestamp;
+    if (this.firstTimestampMs < 0) this.firstTimestampMs = header.maxTimestamp;
     if (header.maxTimestamp > (this.#max?.timestampMs ?? -1))
       this.#max = { timestampMs: header.maxTimestamp, offset: header.lastOffset };
     if (this.#sinceEntry > indexIntervalBytes) {

@@ -61,8 +61,10 @@ export class LogCompaction {
       for (const segment of state.segments.filter((one) => isDirty(one) && one.max === undefined))
         await checks.loadMax(segment);
     const loadFirst = async (run: RunSearch) => {
-      const first = state.segments.find(isDirty);
-      if (first !== undefined && first.firstTimestampMs < 0) first.firstTimestampMs = await run(firstTimestamp(first));
+      for (const segment of state.segments.filter(isDirty)) {
+        if (segment.firstTimestampMs < 0) segment.firstTimestampMs = await run(firstTimestamp(segment));
+        if (segment.firstTimestampMs >= 0) return;
+      }
     };
     if (maxCompactionLagMs < Number.MAX_SAFE_INTEGER)
       await state.search(loadFirst).catch((error: unknown) => {
@@ -185,11 +187,11 @@ export class LogCompaction {
     return compactable(views, { upTo, dirtyFrom, corruptFrom, nowMs, minCompactionLagMs });
   }
 
-  /** Measured from the first dirty batch, as in Kafka. */
+  /** Measured from the first dirty batch, as in Kafka. Batches that fill a gap have no timestamp, and do not count. */
   #overdueMs(segments: readonly View[], dirtyFrom: number, nowMs: number): number {
     const { maxCompactionLagMs } = this.parts.state.settings;
-    const first = segments.find(({ next }) => next > dirtyFrom)?.segment;
+    const first = segments.find(({ next, segment }) => next > dirtyFrom && segment.firstTimestampMs >= 0)?.segment;
     if (first === undefined || maxCompactionLagMs >= Number.MAX_SAFE_INTEGER) return 0;
-    return first.firstTimestampMs < 0 ? 0 : Math.max(0, nowMs - first.firstTimestampMs - maxCompactionLagMs);
+    return Math.max(0, nowMs - first.firstTimestampMs - maxCompactionLagMs);
   }
 }

@@ -71,8 +71,15 @@ export function* abortedBelow(segment: Segment, end: number): Search<AbortedInde
   return segment.aborted === null ? null : yield* segment.aborted.below(siblingPath(segment, "txnindex"), end);
 }
 
-/** The largest timestamp of the first batch; -1 if that is missing or corrupt. */
+/** Avoids reading a whole segment whose producers set no timestamps. */
+const UNSTAMPED_BATCHES_MAX = 100;
+
+/** The largest timestamp of the first batch that has one; -1 if that is missing or corrupt. */
 export function* firstTimestamp({ file, written }: Segment): Search<number> {
   const walk = new HeaderWalk(file);
-  return (yield* unlessCorrupt(walk.begin(0, written))) === true ? walk.header.maxTimestamp : -1;
+  for (let step = walk.begin(0, written); (yield* unlessCorrupt(step)) === true; step = walk.next()) {
+    const { maxTimestamp } = walk.header;
+    if (maxTimestamp >= 0 || walk.steps >= UNSTAMPED_BATCHES_MAX) return maxTimestamp;
+  }
+  return -1;
 }
