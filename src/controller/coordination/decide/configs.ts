@@ -72,7 +72,9 @@ export function decideConfigs(
         : reject("Each resource must appear at most once.");
     if (!decision.ok) return { error: decision.error, message: decision.message, name };
     const isCluster = type === "broker" && name === "";
-    const changes = isCluster ? keptFromTheFirst(image, decision.changes, context) : decision.changes;
+    const changes = isCluster
+      ? keptFromTheFirst(image, decision.changes, context)
+      : decision.changes.filter((one) => !lowersFirstOffset(image, resource, one));
     const made: MetadataRecord[] = changes.length === 0 ? [] : [{ kind: "config-changed", type, name, changes }];
     const minIsr = isCluster ? decision.changes.find((one) => one.name === MIN_ISR) : undefined;
     if (minIsr !== undefined) made.push(originRecord(image, minIsr.value !== null, context));
@@ -121,6 +123,12 @@ export function firstSettings(minIsr: string): ReadonlyMap<string, string> {
 function keptFromTheFirst(image: ClusterImage, changes: readonly Change[], context: DecideContext): readonly Change[] {
   const first = firstSettings(derivedMinIsr(image, context).value);
   return changes.map((one) => (one.value === null ? { ...one, value: first.get(one.name) ?? null } : one));
+}
+
+/** A repeated restore cannot see which offsets the topic that it replaced earlier had used, so the larger value stays. */
+function lowersFirstOffset(image: ClusterImage, resource: Resource, { name, value }: Change): boolean {
+  if (name !== FIRST_PRODUCED_OFFSET || value === null) return false;
+  return Number(value) < Number(image.config(resource.type, resource.name).get(name) ?? 0);
 }
 
 /**

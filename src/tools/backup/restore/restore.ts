@@ -44,9 +44,9 @@ import { type Plan, planRestore } from "./plan-restore.js";
 import { RestoreProgress, throwIfStopped, untilStopped } from "./restore-progress.js";
 import { restoreResult, stateText } from "./format-restore-summary.js";
 import { pressedTopics, pressureNote, requireDiskSpace } from "./disk-space.js";
-import { skipLostOffsets } from "./skip-lost-offsets.js";
+import { createSkippingTopic, skipLostOffsets } from "./skip-lost-offsets.js";
 import { isGrowing, newTopic, planTopicSpecs, type TopicSpec } from "./topic-specs.js";
-import { addPartitions, configure, createTopic, deleteTopic } from "./topic-admin-requests.js";
+import { addPartitions, configure, deleteTopic } from "./topic-admin-requests.js";
 
 interface Job {
   readonly side: ClusterClient;
@@ -168,11 +168,10 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
     records,
     ends,
     groups,
-    problems: [...rejections, ...found.problems],
+    problems: [...aboutOffsets, ...rejections, ...found.problems],
     notes: [
       ...notes,
       ...(pressed.length === 0 ? [] : [pressureNote(pressed, options)]),
-      ...aboutOffsets,
       ...found.notes,
       ...aboutMarker,
     ],
@@ -205,7 +204,7 @@ async function prepareTopics(
   const others = topics.filter(({ action }) => action !== "replace");
   await forEachConcurrently(others, async (topic) => {
     progress.enter(topic.name, "incomplete");
-    if (topic.action === "create") await createTopic(side, newTopic(topic));
+    if (topic.action === "create") await createSkippingTopic(side, topic);
     else if (topic.action !== "keep") await configure(side, topic.name, topic.settings.during);
     if (isGrowing(topic)) await addPartitions(side, newTopic(topic), { validateOnly: false });
   });
@@ -213,7 +212,7 @@ async function prepareTopics(
   await forEachConcurrently(replaced, async (topic) => {
     progress.enter(topic.name, "deleting");
     if (topic.existing !== null) await deleteTopic(side, topic.name, topic.existing);
-    await createTopic(side, newTopic(topic));
+    await createSkippingTopic(side, topic);
     progress.enter(topic.name, "incomplete");
   });
   await side.anyBroker(async () => {

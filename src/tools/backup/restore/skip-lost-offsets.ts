@@ -11,20 +11,37 @@ import { isRejectedWith } from "../../../client/cluster/errors.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/schemas-topic-name.js";
 import { forEachConcurrently } from "../throttle.js";
-import { configure } from "./topic-admin-requests.js";
+import { configure, createTopic } from "./topic-admin-requests.js";
+import { newTopic, type TopicSpec } from "./topic-specs.js";
 import type { TopicPlan } from "./types.js";
 
-/** @returns notes */
+// No offset was ever used under a new name, and the registry skips ids instead.
+const needsSkip = ({ name, stored }: TopicPlan) => name === stored.name && name !== SCHEMAS_TOPIC;
+
+function skipSetting({ cuts, replacedEnd }: TopicPlan) {
+  // A topic that is kept from the bucket may end later than the backup.
+  const known = cuts.reduce((max, { log, tail }) => Math.max(max, log.end, tail?.end ?? 0), replacedEnd);
+  return [FIRST_PRODUCED_OFFSET, String(Math.min(offsetAfterLoss(known), FIRST_NEW_OFFSET_MAX))] as const;
+}
+
+/** Stores the first new offset with the topic, because a resumed restore no longer knows where a replaced topic ended. */
+export async function createSkippingTopic(side: ClusterClient, topic: TopicSpec): Promise<void> {
+  const plain = newTopic(topic);
+  if (!needsSkip(topic)) return createTopic(side, plain);
+  const settings = new Map([...plain.settings, skipSetting(topic)]);
+  await createTopic(side, { ...plain, settings }).catch((error: unknown) => {
+    if (!isRejectedWith(error, "INVALID_CONFIG")) throw error;
+    return createTopic(side, plain); // 0.6.0 lacks the setting, which `skipLostOffsets` reports
+  });
+}
+
+/** @returns why the restore is not complete */
 export async function skipLostOffsets(side: ClusterClient, topics: readonly TopicPlan[]): Promise<readonly string[]> {
-  // No offset was ever used under a new name, and the registry skips ids instead.
-  const wanted = topics.filter(({ name, stored }) => name === stored.name && name !== SCHEMAS_TOPIC);
   const unsupported: string[] = [];
-  await forEachConcurrently(wanted, async ({ name, cuts, replacedEnd }) => {
-    const known = cuts.reduce((max, { log }) => Math.max(max, log.end), replacedEnd);
-    const first = Math.min(offsetAfterLoss(known), FIRST_NEW_OFFSET_MAX);
-    await configure(side, name, new Map([[FIRST_PRODUCED_OFFSET, String(first)]])).catch((error: unknown) => {
+  await forEachConcurrently(topics.filter(needsSkip), async (topic) => {
+    await configure(side, topic.name, new Map([skipSetting(topic)])).catch((error: unknown) => {
       if (!isRejectedWith(error, "INVALID_CONFIG")) throw error;
-      unsupported.push(name);
+      unsupported.push(topic.name);
     });
   });
   if (unsupported.length === 0) return [];
