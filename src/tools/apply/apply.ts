@@ -12,6 +12,7 @@ import { RegistryClient } from "../../client/schemas/registry-client.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { takesHashes, usersOf } from "../access/import-scram-credentials.js";
 import {
+  ACCESS_SECTIONS,
   type ClusterFile,
   hashesOf,
   type Problem,
@@ -190,6 +191,9 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const unenforced = state.hasAuthorizer || plannedBrokers !== null ? [] : file.acls.slice(0, 1);
   const problems: readonly Problem[] = [
     ...unreadProblems(loaded, options),
+    ...(pruneAccess && !ACCESS_SECTIONS.some((name) => declares(file, name))
+      ? [{ line: null, message: "--prune-access requires a users, acls or quotas section: for none, write acls: []" }]
+      : []),
     ...plan.rejections,
     ...lockout,
     ...(takesHashes(cluster.first) ? [] : hashProblems(file, changes)),

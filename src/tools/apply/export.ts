@@ -7,6 +7,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/schemas-topic-name.js";
 import { checkedCredentials, type StoredUsers } from "../access/import-scram-credentials.js";
+import { ACCESS_SECTIONS } from "../cluster-file/cluster-file.js";
 import { describeCluster } from "../cluster-file/generate-from-cluster.js";
 import type { CommandResult } from "../common/command-result.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
@@ -34,13 +35,17 @@ export async function exportCluster(
     if (why !== null) note(`${section} are not exported: ${why}`);
     return why === null;
   };
-  const state = await observe(client, {
-    configsOf: (name) => !name.startsWith("__"),
+  const interest = {
+    configsOf: (name: string) => !name.startsWith("__"),
     users: stored === null && (await can("users", canDescribeUsers(client), "describe")),
     acls: await can("ACLs", canDescribeAcls(client), "describe"),
     quotas: await can("quotas", canDescribeQuotas(client), "describe-configs"),
     settings: await can("settings", true, "describe-configs"),
-  });
+  };
+  const state = await observe(client, interest);
+  // Without its empty section, a later grant would not be drift. An open cluster has no access to protect.
+  const isSecured = client.user !== null || (interest.acls && state.hasAuthorizer);
+  const complete = ACCESS_SECTIONS.filter((name) => isSecured && interest[name]);
   const groups = await ownSettings(client, (await configuredGroups(client)) ?? []);
   const [rejection] = groups.rejected.values();
   if (rejection !== undefined)
@@ -55,7 +60,12 @@ export async function exportCluster(
   if (level !== "BACKWARD") note(`not exported: the registry's default compatibility, ${level}`);
   // Omit `_schemas`: the target's registry creates it with a replication factor that suits that cluster.
   const topics = new Map([...state.topics].filter(([name]) => registry === null || name !== SCHEMAS_TOPIC));
-  const { text, data, leftOut } = describeCluster({ ...state, topics, groups: groups.settings }, schemas, hashes);
+  const { text, data, leftOut } = describeCluster(
+    { ...state, topics, groups: groups.settings },
+    schemas,
+    hashes,
+    complete,
+  );
   for (const item of leftOut) note(`not exported: ${item}`);
   return { text: text.trimEnd(), data, isFile: true };
 }

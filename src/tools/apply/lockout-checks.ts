@@ -58,6 +58,9 @@ function deletionProblem(name: string, { user, settings }: AclChange): readonly 
   return [`user ${name} is a super user, as which nodes may authenticate: ${declare}, or use "kontiki users delete"`];
 }
 
+/** A Deny can take Describe alone, without which no command can list the ACLs to change. */
+const isNeeded = (operation: string) => operation === "alter" || operation === "describe";
+
 /** The command knows neither its address as the brokers see it, nor always its principal, so it tries each. */
 export function aclProblems(change: AclChange): readonly string[] {
   const { user, before, added } = change;
@@ -66,10 +69,10 @@ export function aclProblems(change: AclChange): readonly string[] {
   const principals = new Set(user === null ? granted.map(({ principal }) => principal) : [`User:${user}`]);
   const hosts = [...new Set([ANY, ...onCluster.map(({ host }) => host)])];
   return [...principals]
-    .filter((principal) => hosts.some((host) => lostClusterRights(change, principal, host).includes("alter")))
+    .filter((principal) => hosts.some((host) => lostClusterRights(change, principal, host).some(isNeeded)))
     .map((principal) =>
       user === null
-        ? `${principal} would lose Alter on the cluster, and may be the principal that runs this command: declare that permission, or change it with "kontiki acls"`
-        : `${principal} runs this command, and would be locked out: declare the ACL {allow: ${user}, cluster: true, operations: [alter]}, and no rule that denies it`,
+        ? `${principal} would lose Alter or Describe on the cluster, and may be the principal that runs this command: declare that permission, or change it with "kontiki acls"`
+        : `${principal} runs this command, and would be locked out: declare the ACL {allow: ${user}, cluster: true, operations: [alter]}, and no rule that denies Alter or Describe`,
     );
 }

@@ -26,11 +26,16 @@ export interface Description {
   readonly leftOut: readonly string[];
 }
 
-/** @param schemas the `schemas` section @param hashes password hashes, if the user requested them */
+/**
+ * @param schemas the `schemas` section
+ * @param hashes password hashes, if the user requested them
+ * @param complete the sections that are written even if they are empty
+ */
 export function describeCluster(
   state: ClusterState,
   schemas: object = {},
   hashes: readonly PasswordHash[] = [],
+  complete: readonly string[] = [],
 ): Description {
   const topics = [...state.topics].filter(([name, { isInternal }]) => !isInternal && !name.startsWith("__"));
   const isWildcard = ({ entity }: ClusterState["quotas"][number]) => Object.values(entity).includes("*");
@@ -51,7 +56,9 @@ export function describeCluster(
     schemas,
   };
   const data = Object.fromEntries(
-    Object.entries(sections).filter(([name, one]) => name === "topics" || Object.keys(one).length > 0),
+    Object.entries(sections).filter(
+      ([name, one]) => name === "topics" || complete.includes(name) || Object.keys(one).length > 0,
+    ),
   );
   const leftOut = [
     ...state.acls.filter((one) => !isWritable(one)).map((one) => `the ACL ${aclKey(one).replace("\0", ": ")}`),

@@ -14,13 +14,15 @@ export const isRevocation = ({ kind }: Change): boolean => ["delete-user", "remo
 
 /** @returns the changes that remove them */
 export function undeclaredAccess(file: ClusterFile, state: ClusterState): readonly Change[] {
-  const users = new Set(file.users.map(({ name }) => name));
+  const users = new Map(file.users.map(({ name, mechanisms }) => [name, mechanisms]));
   const acls = new Set(file.acls.map(({ acl }) => aclKey(acl)));
   const quotas = new Map(file.quotas.map(({ entity, values }) => [entityText(entity), values]));
   return [
-    ...(declares(file, "users") ? [...state.users] : [])
-      .filter(([name]) => !users.has(name))
-      .map(([name, credentials]): Change => ({ kind: "delete-user", line: null, name, credentials })),
+    ...(declares(file, "users") ? [...state.users] : []).flatMap(([name, all]): Change[] => {
+      const wanted: readonly string[] | null | undefined = users.get(name); // null allows any mechanism
+      const credentials = wanted === null ? [] : all.filter(({ mechanism }) => wanted?.includes(mechanism) !== true);
+      return credentials.length === 0 ? [] : [{ kind: "delete-user", line: null, name, credentials }];
+    }),
     ...(declares(file, "acls") ? state.acls : [])
       .filter((acl) => !acls.has(aclKey(acl)))
       .map((acl): Change => ({ kind: "remove-acl", line: null, name: acl.principal, acl })),

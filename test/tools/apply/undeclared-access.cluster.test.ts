@@ -90,9 +90,27 @@ test("an empty section declares that there is no entry, and an absent one declar
     expect((await apply(empty)).undeclared).toMatchObject([{ kind: "remove-quota", name: "user shop" }]);
 });
 
+test("a password for a mechanism that the file does not list is undeclared", async () => {
+  const file = "users: {admin: {}, ci: {}, shop: {mechanisms: [SCRAM-SHA-512]}}";
+  const extra = { kind: "delete-user", name: "shop", credentials: [{ mechanism: "SCRAM-SHA-256" }] };
+  expect(await apply(file, PRUNE)).toMatchObject({ outcome: "applied", changes: [extra] });
+  expect(await apply("topics: {}", {}, "shop")).toMatchObject({ outcome: "unchanged" });
+});
+
+test("an export without ACLs reports the first one as drift", async () => {
+  await apply("acls: []", PRUNE, "admin");
+  const login = "security.protocol=SASL_PLAINTEXT\nkontiki.admin.user=admin\nkontiki.admin.password=secret\n";
+  const line = `cd ${folderWith({ login })("")}; kontiki export 2>/dev/null`;
+  const { said } = await typed(line, kafka, { KONTIKI_COMMAND_CONFIG: "login" });
+  await apply(`acls: [${OWN}]`, {}, "admin");
+  expect((await apply(said, {}, "admin")).undeclared).toMatchObject([{ kind: "remove-acl", name: "User:ci" }]);
+});
+
 test.for<[string, string, RegExp]>([
   ["removes its own ACL", "acls: [{allow: shop, produce: orders}]", /User:ci runs this command/],
   ["denies itself", `acls: [${OWN}, {deny: "*", cluster: true, operations: [alter]}]`, /User:ci runs this command/],
+  ["hides the ACLs", `acls: [${OWN}, {deny: ci, cluster: true, operations: [describe]}]`, /User:ci runs this command/],
+  ["has nothing to compare", "topics: {}", /requires a users, acls or quotas section/],
   ["deletes its own user", "users: {admin: {}, shop: {}}", /user ci runs this command/],
 ])("a plan that %s changes nothing", async ([, file, problem]) => {
   const { outcome, problems } = await apply(file, PRUNE);
