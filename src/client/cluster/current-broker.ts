@@ -87,12 +87,17 @@ async function verify(client: KafkaClient, bootstrap: readonly Address[]): Promi
   const where = addressText(client.address);
   const isolated = `the broker at ${where} has no contact with the controller`;
 
-  const probe = async (address: Address): Promise<Verdict> => {
+  const probe = async (address: Address): Promise<Verdict | null> => {
     const peer = await KafkaClient.connect(client.connectOptions, [address], PROBE_MS);
     try {
-      if (rankOf(peer) > rankOf(client)) return { kind: "outdated", better: address, why: isolated };
-      if (rankOf(peer) < rankOf(client) || unlisted.includes(address)) return { kind: "current" };
-      const difference = differenceOf(cached, await peer.metadata(topics));
+      const isBetter = rankOf(peer) > rankOf(client);
+      if (!isBetter && (rankOf(peer) < rankOf(client) || unlisted.includes(address))) return { kind: "current" };
+      const reported = await peer.metadata(isBetter ? [] : topics);
+      // Through a tunnel, an advertised address such as localhost:9092 may reach another cluster. The broker that was
+      // meant has then not responded.
+      if (reported.clusterId !== own.clusterId) return null;
+      if (isBetter) return { kind: "outdated", better: address, why: isolated };
+      const difference = differenceOf(cached, reported);
       if (difference === null) return { kind: "current" };
       return { kind: "outdated", better: address, why: `unlike ${where}, ${addressText(address)} ${difference}` };
     } finally {

@@ -15,6 +15,7 @@ interface View {
   confirmation?: string;
   readonly live?: readonly number[];
   readonly epoch?: number;
+  readonly clusterId?: string;
 }
 
 /** Brokers are numbered from 0. A null view is a frozen broker. */
@@ -24,6 +25,7 @@ async function cluster(views: readonly (View | null)[], named = [0]) {
   for (const [nodeId, view] of views.entries()) {
     const partition = { partitionIndex: 0, leaderId: 0, leaderEpoch: view?.epoch ?? 0, replicaNodes: [], isrNodes: [] };
     const metadata = answering(MetadataRequest, MetadataResponse, ({ topics }) => ({
+      clusterId: view?.clusterId ?? "own",
       brokers: (view?.live ?? [...views.keys()]).map((id) => ({ nodeId: id, ...at(id), rack: null })),
       topics: topics === null ? [{ name: "orders", partitions: [partition] }] : [],
     }));
@@ -59,6 +61,8 @@ test.each<[string, readonly (View | null)[], number]>([
   ["a broker with a ZooKeeper session replaces one without", [UNCONFIRMED, { confirmation: "" }], 1],
   ["without a controller, brokers that all agree are used", [UNCONFIRMED, UNCONFIRMED], 0],
   ["without a controller, the newest leader epoch wins", [UNCONFIRMED, { ...UNCONFIRMED, epoch: 1 }], 1],
+  ["a confirmed broker of another cluster is ignored", [{}, { ...CONFIRMED, clusterId: "other" }], 0],
+  ["another cluster's broker list is ignored", [{}, { live: [1], clusterId: "other" }], 0],
 ])("%s", async (_, views, expected) => {
   const { current, used } = await cluster(views);
   await current.require();
@@ -69,6 +73,12 @@ test("an isolated broker whose peers are silent fails the command, unless it onl
   const { current } = await cluster([UNCONFIRMED, null, null]);
   expect(await current.find()).toMatch(/no contact with the controller, and brokers 1.* 2 did not respond/);
   await expect(current.require()).rejects.toThrow("cannot verify that the metadata is current");
+});
+
+test.each([CONFIRMED, UNCONFIRMED])("an isolated broker is not verified by another cluster: %o", async (view) => {
+  const { current, used } = await cluster([UNCONFIRMED, { ...view, clusterId: "other" }]);
+  await expect(current.require()).rejects.toThrow("cannot verify that the metadata is current");
+  expect(used()).toBe(0);
 });
 
 test("a command outlasts the election that follows the loss of the active controller", async () => {
