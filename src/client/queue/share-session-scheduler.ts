@@ -10,7 +10,7 @@ import { Membership } from "./membership.js";
 import { SkippedJobsWarning } from "./skipped-jobs-warning.js";
 import { QueueError } from "./queue-error.js";
 import { ShareSession, type SessionHost } from "./share-session.js";
-import { missingText } from "./startup-checks.js";
+import { missingText, QueueDefaultsCheck } from "./startup-checks.js";
 
 /** The minimum interval between metadata lookups. */
 const LOOKUP_PAUSE_MS = 10;
@@ -52,6 +52,7 @@ export class ShareSessionScheduler {
     this.#host = {
       memberId: this.#membership.id,
       brokers,
+      defaults: new QueueDefaultsCheck(context, brokers),
       isUnsettled: () => this.#isUnsettled(),
       wake: () => this.wake(),
       suspect: () => this.#suspect(),

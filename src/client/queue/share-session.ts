@@ -25,7 +25,7 @@ import { deliveriesOf } from "./extract-acquired-records.js";
 import { type Fetched, HeldLocks } from "./held-locks.js";
 import { keyOf, type PartitionRef } from "./acquisition-lock.js";
 import { QueueError } from "./queue-error.js";
-import { ensureQueueDefaults } from "./startup-checks.js";
+import type { QueueDefaultsCheck } from "./startup-checks.js";
 
 const REQUEST_MS = 30_000;
 /**
@@ -51,6 +51,7 @@ type Pause = "fetch" | "poll" | "acknowledge";
 export interface SessionHost {
   readonly memberId: string;
   readonly brokers: BrokerConnections;
+  readonly defaults: QueueDefaultsCheck;
   readonly isUnsettled: () => boolean;
   /** Signals that a session may have a request to send. */
   readonly wake: () => void;
@@ -225,7 +226,7 @@ export class ShareSession {
     if (address === undefined) throw new QueueError("unreachable", `broker ${this.broker} is not in the cluster`);
     const client = await this.host.brokers.open(address, REQUEST_MS);
     this.#client = client;
-    await ensureQueueDefaults(client, this.context);
+    await this.host.defaults.ensure(client);
     client.connection.onLost = () => {
       if (this.#client !== client || this.#running !== null) return; // An in-flight request reports a better error.
       this.#reset(new QueueError("unreachable", `${addressText(address)} has closed the connection`));

@@ -52,10 +52,16 @@ async function stage() {
     await transaction.send({ topic: "mails", messages: [{ value }] });
     await transaction[end]();
   }
-  const work = async () => {
-    const sasl = { mechanism: "plain", username: "ada", password: "ada-password" } as const;
+  const sasl = { mechanism: "plain", username: "ada", password: "ada-password" } as const;
+  const queue = () => queueOf(kafka, "g", { sasl });
+  const send = async (value: string) => {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: "mails", messages: [{ value }] });
+    await transaction.commit();
+  };
+  const work = async (worker = queue()) => {
     const seen: string[] = [];
-    for await (const job of queueOf(kafka, "g", { sasl }).take("mails")) {
+    for await (const job of worker.take("mails")) {
       seen.push(job.text());
       await job.done();
       if (job.text() === "last") break;
@@ -63,8 +69,50 @@ async function stage() {
     return seen;
   };
   const stored = async () => (await ownSettings(admin, ["g"])).settings.get("g");
-  return { allow, work, stored };
+  return { allow, work, stored, queue, send };
 }
+
+/** While `isOld`, new connections see a broker without queue defaults. */
+function oldBrokers(isOld = true) {
+  const brokers = { isOld, connections: [] as BrokerClient[] };
+  const open = BrokerClient.open.bind(BrokerClient);
+  const spy = vi.spyOn(BrokerClient, "open").mockImplementation(async (...given) => {
+    const opened = await open(...given);
+    if (brokers.isOld) Object.assign(opened.greeting.state ?? {}, { hasQueueDefaults: false });
+    brokers.connections.push(opened);
+    return opened;
+  });
+  onTestFinished(() => spy.mockRestore());
+  return brokers;
+}
+
+test("without permissions for the settings, a worker of an existing group warns and continues", async () => {
+  const { work, queue, send } = await stage();
+  await work();
+  oldBrokers();
+  await send("last");
+  const worker = queue();
+  expect(await work(worker)).toEqual(["last"]);
+  expect(worker.warnings).toMatchObject([{ code: "not-authorized" }]);
+});
+
+test("a running worker survives a change to a leader without queue defaults, and warns once", async () => {
+  const { queue, send } = await stage();
+  const brokers = oldBrokers(false);
+  const worker = queue();
+  const seen: string[] = [];
+  for await (const job of worker.take("mails")) {
+    seen.push(job.text());
+    await job.done();
+    if (job.text() === "first") continue;
+    if (seen.length === 4) break;
+    brokers.isOld = true;
+    for (const one of brokers.connections.splice(0)) one.connection.close();
+    await send("later");
+  }
+  expect(seen).toEqual(["first", "last", "later", "later"]);
+  expect(worker.warnings.filter(({ code }) => code === "not-authorized")).toHaveLength(1);
+});
 
 test("a worker with only a consumer's ACLs receives the earlier jobs, except aborted ones", async () => {
   const { work, stored } = await stage();
@@ -72,15 +120,9 @@ test("a worker with only a consumer's ACLs receives the earlier jobs, except abo
   expect((await stored())?.size ?? 0).toBe(0);
 });
 
-test("on a broker without queue defaults, a worker stores them in the group, or fails", async () => {
+test("on a broker without queue defaults, a worker stores them in a new group, or fails", async () => {
   const { allow, work, stored } = await stage();
-  const open = BrokerClient.open.bind(BrokerClient);
-  const spy = vi.spyOn(BrokerClient, "open").mockImplementation(async (...given) => {
-    const opened = await open(...given);
-    Object.assign(opened.greeting.state ?? {}, { hasQueueDefaults: false });
-    return opened;
-  });
-  onTestFinished(() => spy.mockRestore());
+  oldBrokers();
   await expect(work()).rejects.toThrow(/would skip old jobs .* --config share.auto.offset.reset=earliest/);
   await allow("alter-configs");
   expect(await work()).toEqual(["first", "last"]);
