@@ -75,6 +75,10 @@ test("without a quorum, changes fail with that reason, unverifiable reads fail, 
     stdout: expect.stringContaining("orders") as string,
     stderr: expect.stringContaining("metadata quorum") as string,
   });
+  expect(await cluster.command("groups", "list")).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("may coordinate groups that are not listed") as string,
+  });
   const shown = await cluster.command("status");
   expect(shown).toMatchObject({
     code: 2,

@@ -46,7 +46,7 @@ export function groupsCommands(program: Command): void {
     .command("list")
     .description("List consumer groups, share groups and streams groups")
     .examples("kontiki groups list")
-    .onCluster("read", async (client) =>
+    .onCluster("diagnose", async (client) =>
       (await import("../../tools/groups/list-and-describe.js")).listGroups(client, note),
     );
   groups
@@ -57,7 +57,7 @@ export function groupsCommands(program: Command): void {
     )
     .option("--members", "List all members and their assignments instead of the partitions")
     .examples("kontiki groups describe billing", "kontiki groups describe billing --members")
-    .onCluster("read", async (client, group: string, options: { readonly members?: boolean }) =>
+    .onCluster("diagnose", async (client, group: string, options: { readonly members?: boolean }) =>
       (await import("../../tools/groups/list-and-describe.js")).describeGroup(client, group, options),
     );
 
