@@ -17,6 +17,7 @@ import { findGarbage, isReferenced, sweptBelow } from "./find-garbage.js";
 import { generationOf, parseKey } from "./object-formats.js";
 import { RemoteLog } from "./remote-log.js";
 import type { HeldGenerations } from "./restore-holds.js";
+import { extendStreak, type FailureStreak, isPersistent } from "./tier-problems.js";
 import { unlessLost } from "./restore/search-bucket.js";
 
 /** Unchanged partitions are swept this often, for writes of a stale leader that arrived late. A day by default. */
@@ -39,9 +40,15 @@ const sweptKey = ({ path, inherited }: RemoteLog) => `${path}${inherited.length}
 
 const prefixOf = (path: string) => path.replace(/\/\d+\/$/, "");
 
+const holdsErrorText = ({ code, message }: ObjectStoreError) =>
+  code === "corrupt"
+    ? `nothing is deleted until a restored cluster's corrupt hold is replaced or expires. If that cluster no longer exists, delete the hold: ${message}`
+    : `nothing is deleted until the broker can list and read all of remote.log.storage.url, where it looks for restored clusters: ${message}`;
+
 export class BucketSweeper {
-  /** Why the bucket has denied the latest search for holds, or null. */
+  /** The lasting error that prevents the search for holds, and thus every deletion, or null. */
   holdsError: string | null = null;
+  #holdsFailures: FailureStreak | undefined;
   /** A sweep that was stopped never resumes, because a restore may have adopted its garbage meanwhile. */
   #state: "idle" | "sweeping" | "stopping" = "idle";
   /** By partition: the row of its last complete sweep. */
@@ -96,11 +103,13 @@ export class BucketSweeper {
   /** @returns false if the holds are unknown */
   async #readHolds(): Promise<boolean> {
     const held = await this.claims.findHeld().catch(storeError);
-    this.holdsError =
-      held instanceof ObjectStoreError && held.code === "denied"
-        ? `nothing is deleted until the broker may list and read all of remote.log.storage.url, where it looks for restored clusters: ${held.message}`
-        : null;
-    if (held instanceof ObjectStoreError) return false;
+    if (held instanceof ObjectStoreError) {
+      this.#holdsFailures = extendStreak(this.#holdsFailures, held.message, this.bucket.world.clock.nowMs());
+      const isLasting = held.code === "denied" || held.code === "corrupt" || isPersistent(this.#holdsFailures);
+      if (isLasting) this.holdsError = holdsErrorText(held);
+      return false;
+    }
+    [this.holdsError, this.#holdsFailures] = [null, undefined];
     if ([...this.#held].some(([path, generation]) => (held.get(path) ?? 0) < generation)) this.#swept.clear();
     const { topics, tombstones } = this.coordination.image.tiers;
     const added = new Set([...held.keys()].filter((path) => !this.#held.has(path)).map(prefixOf));

@@ -1,5 +1,6 @@
 /** What a cluster deletes after another has restored its topic, in simulated time. */
 import { expect, test } from "vitest";
+import { encodeDocument } from "../../../src/broker/tier/object-formats.js";
 import { HOLD_MS } from "../../../src/broker/tier/restore-holds.js";
 import { DELAY_MS, range, TieredStage } from "../../broker/tier/tiered-stage.js";
 import { type Objects, restore, upload, uploaded } from "./restoring.js";
@@ -87,4 +88,26 @@ test.each([
   await stage.sim.sleep(4 * DELAY_MS);
   expect(segmentsIn(stage, prefix)).toHaveLength(2);
   expect(stage.services(1).tier.problems()).toMatchObject([{ code: "bucket-failing" }]);
+});
+
+test.each([
+  ["is corrupt", "has an invalid checksum"],
+  ["stays unavailable", "can list and read"],
+])("a hold that %s is reported until it can be read", async (what, detail) => {
+  const { stage } = await returned();
+  const key = `other/claims/hold-${Math.round(stage.services(1).tier.world.clock.wallMs())}-${"0".repeat(16)}`;
+  const problems = () => stage.services(1).tier.problems();
+  const holds = [{ path: "other/t/0/", generation: 0 }];
+  const when = (request: { key: string }) => request.key === key;
+  const heal = what === "is corrupt" ? () => undefined : stage.bucket.inject({ outage: "fail", when });
+  upload(stage, [[key, encodeDocument("another key", holds)]]);
+  // Other reads succeed, so the bucket as a whole is not failing.
+  for (let seconds = 0; seconds < 120 && problems().length === 0; seconds++) {
+    await stage.services(1).tier.bucket.get("zzzz/a", (bytes) => bytes);
+    await stage.sim.sleep(1_000);
+  }
+  expect(problems()).toMatchObject([{ code: "bucket-failing", detail: expect.stringContaining(detail) as string }]);
+  heal();
+  upload(stage, [[key, encodeDocument(key, holds)]]);
+  await stage.until("the report ends", () => problems().length === 0);
 });
