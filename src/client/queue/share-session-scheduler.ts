@@ -10,7 +10,8 @@ import { Membership } from "./membership.js";
 import { SkippedJobsWarning } from "./skipped-jobs-warning.js";
 import { QueueError } from "./queue-error.js";
 import { ShareSession, type SessionHost } from "./share-session.js";
-import { missingText, QueueDefaultsCheck } from "./startup-checks.js";
+import { QueueDefaultsCheck } from "./queue-defaults-check.js";
+import { missingText } from "./startup-checks.js";
 
 /** The minimum interval between metadata lookups. */
 const LOOKUP_PAUSE_MS = 10;

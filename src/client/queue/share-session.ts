@@ -25,7 +25,7 @@ import { deliveriesOf } from "./extract-acquired-records.js";
 import { type Fetched, HeldLocks } from "./held-locks.js";
 import { keyOf, type PartitionRef } from "./acquisition-lock.js";
 import { QueueError } from "./queue-error.js";
-import type { QueueDefaultsCheck } from "./startup-checks.js";
+import type { QueueDefaultsCheck } from "./queue-defaults-check.js";
 
 const REQUEST_MS = 30_000;
 /**

@@ -1,11 +1,8 @@
 /**
  * Before a worker loop joins its group, checks that the cluster supports share groups and that the topics exist, and
- * applies the `from` option. Before it fetches from a broker, ensures that the defaults of a queue apply there.
+ * applies the `from` option.
  */
 import type { BrokerClient } from "../connection/broker-client.js";
-import { fetchStartOffsets } from "../admin/share-groups.js";
-import { isDenied, UserError } from "../cluster/errors.js";
-import { SHORT } from "../cluster/retry.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../../protocol/wire/messages/32-describe-configs.js";
 import {
@@ -96,47 +93,8 @@ async function setStart(context: Context, brokers: BrokerConnections): Promise<v
   await Promise.all(waits);
 }
 
-/** Apache Kafka and Kontiki 0.6.0 ignore `isQueue`, so there the defaults must be stored as the group's settings. */
-export class QueueDefaultsCheck {
-  #isRunning = false;
-  #hasWarned = false;
-
-  constructor(
-    private readonly context: Context,
-    private readonly brokers: BrokerConnections,
-  ) {}
-
-  /**
-   * Missing permissions stop only a new group, which would lose its backlog. Otherwise they cause a warning, because a
-   * rollback or a leader change must not stop the workers.
-   */
-  async ensure(leader: BrokerClient): Promise<void> {
-    try {
-      if (leader.greeting.state?.hasQueueDefaults !== true) await storeDefaults(leader, this.context);
-    } catch (error) {
-      if (!(error instanceof QueueError) || error.code !== "not-authorized") throw error;
-      if (!this.#isRunning && !(await this.#hasStartOffset())) throw error;
-      const text = `the worker continues with the group's current settings. Without those of a queue, ${error.message}`;
-      if (!this.#hasWarned) this.context.warn(new QueueError(error.code, text));
-      this.#hasWarned = true;
-    }
-    this.#isRunning = true;
-  }
-
-  /** Requires only DESCRIBE on the group, which READ implies. */
-  async #hasStartOffset(): Promise<boolean> {
-    const { group } = this.context.settings;
-    try {
-      const starts = this.brokers.cluster.atCoordinator(group, (client) => fetchStartOffsets(client, group), SHORT);
-      return (await starts).length > 0;
-    } catch (cause) {
-      if (isDenied(cause)) return false;
-      throw cause instanceof UserError ? new QueueError("unreachable", cause.message, { cause }) : cause;
-    }
-  }
-}
-
-async function storeDefaults(leader: BrokerClient, context: Context): Promise<void> {
+/** Stores those of a queue's defaults for which the group has no value of its own. */
+export async function storeDefaults(leader: BrokerClient, context: Context): Promise<void> {
   const what =
     "this broker would skip old jobs and deliver aborted ones, and the worker cannot check or change the settings";
   const purpose = { what, otherwise: "grant only describe-configs and have", wanted: QUEUE_DEFAULTS };
