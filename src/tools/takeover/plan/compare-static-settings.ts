@@ -64,7 +64,7 @@ export function checkExposure({ inventory }: Compared, findings: FindingsBuilder
       String(inventory.nodeId),
       "exposed-controllers",
       (ids) =>
-        `any client that can reach the controller listener could change the ACLs, because the listener accepts plaintext: on node ${ids}, map the listener to SSL in listener.security.protocol.map, or add kontiki.controller.accepts=PLAINTEXT if only the nodes can reach it`,
+        `any client that can reach the controller listener could bypass authentication and ACLs, because the listener accepts plaintext: on node ${ids}, map the listener to SSL in listener.security.protocol.map, or add kontiki.controller.accepts=PLAINTEXT if only the nodes can reach it`,
     );
 }
 
