@@ -27,6 +27,9 @@ const reset = (kafka: TestCluster, group: string, options: Pick<ResetOptions, "g
 async function atWork() {
   const kafka = await cluster({ topics: {}, settings: QUICK });
   const staged = await jobs(kafka, numbers(5));
+  await withClient(kafka, (one) =>
+    alterGroup(one, staged.group, { config: [["share.auto.offset.reset", "earliest"]] }),
+  );
   const { next, loop } = staged.take({ prefetch: 0 });
   await (await next()).done();
   await (await next()).retry();
