@@ -47,7 +47,7 @@ export class Segment {
   /** The transaction index may lack markers of records that were missing (repair/replay-repaired.ts). */
   lacksAborted = false;
   #sinceEntry = 0;
-  /** Largest timestamp of the first batch that has one, unlike a batch that fills a gap. `segment.ms` counts from it. */
+  /** Largest timestamp of the first batch that has one, unlike a gap's filler. `segment.ms` counts from it. */
   firstTimestampMs = -1;
   #max: TimeEntry | null = null;
   #maxKnown: boolean;

@@ -125,7 +125,7 @@ function keptFromTheFirst(image: ClusterImage, changes: readonly Change[], conte
   return changes.map((one) => (one.value === null ? { ...one, value: first.get(one.name) ?? null } : one));
 }
 
-/** A repeated restore cannot see which offsets the topic that it replaced earlier had used, so the larger value stays. */
+/** A repeated restore cannot see the offsets of a topic that it replaced earlier, so the larger value stays. */
 function lowersFirstOffset(image: ClusterImage, resource: Resource, { name, value }: Change): boolean {
   if (name !== FIRST_PRODUCED_OFFSET || value === null) return false;
   return Number(value) < Number(image.config(resource.type, resource.name).get(name) ?? 0);

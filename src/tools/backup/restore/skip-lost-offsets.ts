@@ -24,7 +24,7 @@ function skipSetting({ cuts, replacedEnd }: TopicPlan) {
   return [FIRST_PRODUCED_OFFSET, String(Math.min(offsetAfterLoss(known), FIRST_NEW_OFFSET_MAX))] as const;
 }
 
-/** Stores the first new offset with the topic, because a resumed restore no longer knows where a replaced topic ended. */
+/** Stores the first new offset with the topic, because a resumed restore cannot see where a replaced topic ended. */
 export async function createSkippingTopic(side: ClusterClient, topic: TopicSpec): Promise<void> {
   const plain = newTopic(topic);
   if (!needsSkip(topic)) return createTopic(side, plain);
