@@ -255,6 +255,7 @@ test("a dry run reports a setting in the backup that would delete records of liv
 test("a restore that raises retention to keep old records suggests a command that resets it", async () => {
   const { store } = await withTimes([-30 * 24 * 60]);
   const target = await emptyCluster();
-  await follow((await restored(target, store)).text, target);
+  const { text } = await restored(target, store);
+  await follow(text.replace('=604800000"', '=604800000 --yes"'), target); // it deletes the old record, so it asks
   expect(await target.settings("orders")).toMatchObject({ "retention.ms": "604800000" });
 });
